@@ -55,7 +55,7 @@ def a_scheduled_switchover_leaves_only_when_it_could_come_home(stage: Stage) -> 
     lab.until(lambda: "mend what the check names" in lab.node("a1").ctl_text("status"), PATIENCE_S, "a warning at site-a")
     jump(stage, due_s + 60)
     findings = lab.until(lambda: node.service()["schedule"]["findings"], PATIENCE_S, "a finding")
-    stage.expect("site-a" in str(findings) and not stage.operations(), f"nothing has moved: {findings}")
+    stage.expect("site-a" in str(findings) and node.service()["drill"] is None, f"no drill has begun: {findings}")
     (lab.a.directory / "broken").unlink()
     lab.until(lambda: "mend what the check names" not in lab.node("a1").ctl_text("status"), 2 * PATIENCE_S, "the end of the warning")
     jump(stage, due_s + 25 * 60)

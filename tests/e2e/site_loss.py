@@ -9,9 +9,8 @@ from tests.e2e.scenario import Stage, scenario
 @scenario()
 def a_killed_site_is_replaced_and_its_old_server_refuses(stage: Stage) -> None:
     lab = stage.lab
-    counts: set[str] = set()
-    lab.until(lambda: counts.add(str(lab.node("site-c").service()["requests"])) or sum("a second" in one for one in counts) > 1, 30,
-              "two counts of the requests: then the leader knows what the service usually has")
+    lab.until(lambda: "a second" in str(lab.node("site-c").service()["requests"]), 30, "a rate of the requests")
+    time.sleep(7)  # at its next count the leader takes that as the usual rate; a steady client shows no change then
     lab.with_nothing_under_way(lab.a.kill)
     stage.moved()
     report = ("report", str(stage.operations()[0]["id"]))
