@@ -182,10 +182,10 @@ static struct api_judgement judge_host(const struct api_node *node, struct api_j
 /* A check tests the steps only at its target. But a scheduled move runs them at the primary's site too, on its way home. */
 static bool is_way_home(const struct state *s, const char *service, node_id self)
 {
-    for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++)
-        if (svc->present && text_equal(svc->config.name, service))
-            return svc->lease.holder == self && schedule_move_is_due(svc, svc->operation.started_ms);
-    return false;
+    service_id id = state_service(s, service);
+    const struct service *svc = id != SERVICE_NONE ? &s->services[id] : NULL;
+
+    return svc != NULL && svc->lease.holder == self && schedule_move_is_due(svc, svc->operation.started_ms);
 }
 
 void api_host_finding(const struct api *api, const char *service, char *out, size_t capacity_bytes)
