@@ -267,13 +267,14 @@ static struct phrase lack_reason(const struct state *s, const struct operation *
                      s->services[op->service].config.max_lag_bytes);
 }
 
-/* The primary may have written on in its pause. So the other standbys are compared with the last partner, once its position is known. */
-static bool former_is_severed(const struct service *svc)
+/* The primary may have written on in its pause. So once the last partner's position is known, another standby counts unless it is found to hold no more. */
+static bool may_pass_former(const struct service *svc, const struct step_run *run)
 {
-    const struct step_run *run =
+    const struct step_run *former =
         svc->partner.has_former ? operation_run(&svc->operation, STEP_SEVER, svc->partner.former) : NULL;
 
-    return run != NULL && run->state == RUN_DONE && !partner_required(svc);
+    return former != NULL && former->state == RUN_DONE && !partner_required(svc) &&
+           (run->state != RUN_DONE || ahead(&run->position, &former->position));
 }
 
 /* Whether this run's standby can be the candidate. In a synchronous service only the partner can: while the partner still replays, another standby may look
@@ -283,7 +284,7 @@ static bool competes(const struct service *svc, const struct step_run *run)
     bool may_lose = ((svc->operation.overrides >> GATE_GAP) & 1u) != 0;
 
     return run->step == STEP_RECEIVE ||
-           (run->step == STEP_SEVER && (may_lose || !partner_forbids(svc, run->site) || former_is_severed(svc)));
+           (run->step == STEP_SEVER && (may_lose || !partner_forbids(svc, run->site) || may_pass_former(svc, run)));
 }
 
 static const struct step_run *better(const struct operation *op, const struct step_run *best,
