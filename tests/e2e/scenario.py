@@ -78,7 +78,7 @@ class Stage:
         self.direct = {site: lab.sql_writer(site, threads=1) for site in ("site-a", "site-b")}
         self.client.await_acks(10, lab.a.address)
         lab.await_ready()
-        lab.await_leader_at(lambda leader: leader.startswith("c"))
+        lab.await_leader_at(lambda leader: lab.node(leader).site not in lab.databases)
 
     def expect(self, holds: bool, what: str) -> None:
         if not holds:
