@@ -80,9 +80,10 @@ struct position {
     bool known;
     uint32_t timeline;
     uint64_t lsn;
-    uint64_t replayed_lsn; /* the end of a record; `lsn` may lie inside a record that never arrives whole */
-    bool gap_known;        /* the observer had seen the primary's position before */
-    uint64_t gap_bytes;    /* WAL that the primary was last seen to have and this standby lacks */
+    uint64_t
+        replayed_lsn;   /* the end of a record; `lsn` may lie inside a record that never arrives whole. 0: no standby */
+    bool gap_known;     /* the observer had seen the primary's position before */
+    uint64_t gap_bytes; /* WAL that the primary was last seen to have and this standby lacks */
 };
 
 /* What a step brings back. */

@@ -80,13 +80,18 @@ static const char *obstacle(void)
     return "none";
 }
 
+static XLogRecPtr counted(const struct guard_status *status, XLogRecPtr lsn)
+{
+    return status->held_lsn != 0 ? Min(lsn, status->held_lsn) : lsn;
+}
+
 struct guard_holding guard_holding_read(const struct guard_status *status)
 {
     struct guard_holding h = { .system = GetSystemIdentifier(), .obstacle = status->clone ? "clone" : "none" };
 
-    h.replayed_lsn = GetXLogReplayRecPtr(&h.replayed_timeline);
+    h.end_lsn = GetXLogReplayRecPtr(&h.replayed_timeline);
     h.timeline = h.replayed_timeline;
-    h.lsn = h.end_lsn = h.replayed_lsn;
+    h.lsn = h.replayed_lsn = counted(status, h.end_lsn);
     if (status->in_recovery) {
         if (!status->clone)
             h.obstacle = obstacle();
@@ -94,7 +99,7 @@ struct guard_holding guard_holding_read(const struct guard_status *status)
     }
     h.timeline = GetWALInsertionTimeLine();
     h.end_lsn = guard_holding_inserted();
-    h.lsn = Max(h.lsn, status->found_lsn);
+    h.lsn = Max(h.lsn, counted(status, status->found_lsn));
     if (status->opened) {
         XLogRecPtr newest = newest_end();
 

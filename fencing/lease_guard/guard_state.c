@@ -4,6 +4,7 @@
 #include "miscadmin.h"
 
 #include "guard_clock.h"
+#include "guard_held.h"
 #include "guard_seal.h"
 
 struct guard_shared *guard = NULL;
@@ -40,7 +41,10 @@ void guard_publish(void)
     /* A primary with a lease and no seal is about to be replaced, so its standby must be able to fetch the last commits. */
     bool leased = guard->rules.deadline_us != 0 && !RecoveryInProgress();
 
-    guard->opened = guard->opened || ((gate_us != GUARD_CLOSED || leased) && !guard->rules.clone);
+    if (!guard->opened && (gate_us != GUARD_CLOSED || leased) && !guard->rules.clone) {
+        guard_held_forget();
+        guard->opened = true;
+    }
     pg_atomic_write_u64(&guard->gate_us, gate_us);
     pg_memory_barrier(); /* seen by every commit before the answer is written */
 }
@@ -121,6 +125,7 @@ struct guard_status guard_status_read(void)
     s.clone = guard->rules.clone;
     s.opened = guard->opened;
     s.found_lsn = guard->found_lsn;
+    s.held_lsn = guard->held_lsn;
     s.now_us = guard_clock_late_us();
     s.open = s.bypass || s.now_us < s.deadline_us;
     LWLockRelease(guard->lock);

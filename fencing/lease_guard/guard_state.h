@@ -27,6 +27,8 @@ struct guard_shared {
     struct guard_rules rules;
     bool opened;      /* it has had a lease or a bypass: a commit of the service may have passed */
     uint64 found_lsn; /* guard_holding_found() */
+    uint64 held_lsn;  /* guard_held.h: no later WAL counts; 0: all does */
+    bool held_due;    /* this instance has yet to write down what it holds */
     struct partner_rules partner;
     char partner_slot[NAMEDATALEN]; /* named by partner.order; "": no partner */
 };
@@ -46,6 +48,7 @@ struct guard_status {
     bool in_recovery;
     bool opened;
     uint64 found_lsn;
+    uint64 held_lsn;
 };
 
 /* What the postmaster knows at its start. */

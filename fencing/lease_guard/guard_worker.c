@@ -18,6 +18,7 @@
 #include "postmaster/postmaster.h"
 #include "storage/ipc.h"
 
+#include "guard_held.h"
 #include "guard_protocol.h"
 #include "guard_seal.h"
 #include "guard_state.h"
@@ -299,6 +300,7 @@ void guard_worker_main(Datum arg)
     while (!stop_requested) {
         restore_socket_file(&w);
         turn(&w);
+        guard_held_write();
     }
     proc_exit(1); /* not 0: that would mean "never start me again" */
 }

@@ -26,6 +26,7 @@
 #include "clone_mark.h"
 #include "guard_clients.h"
 #include "guard_commit.h"
+#include "guard_held.h"
 #include "guard_holding.h"
 #include "guard_seal.h"
 #include "guard_state.h"
@@ -72,6 +73,7 @@ static void on_shmem_startup(void)
                                                        .found_lsn = guard_holding_found() });
         guard_timeline_undo_promotion();
         guard_seal_lift();
+        guard_held_read();
         guard_timeline_release();
     }
     guard_clients_init();

@@ -167,6 +167,8 @@ def a_primary_from_a_snapshot_that_passes_the_mark_does_not_overwrite_its_partne
     for name in ("a1", *away):
         lab.node(name).start()
     await_obstacle(stage, "site-a", "it lacks writes that were acknowledged")
+    primary.stop()
+    primary.start()
     refuses(primary, stage, 2)
     lab.until(lambda: lab.node("site-c").ctl_text("promote", "site-b", "-s", "app", timeout_s=60), 90, "the promotion")
     stage.moved()

@@ -261,11 +261,31 @@ def last_nights_copy_at_the_primary_is_not_led_by(stage: Stage) -> None:
     server.start()
     await_obstacle(stage, "site-a", "it lacks writes that were acknowledged")
     server.execute("VACUUM", "postgres")
+    server.execute("SELECT pg_switch_wal()")  # as archive_timeout does
     server.execute("CHECKPOINT", "postgres")
+    refuses(server, stage, 2)
+    server.stop()
+    server.start()
     refuses(server, stage)
     lab.node("site-c").ctl_text("promote", "site-b", "-s", "app", timeout_s=60)
     stage.moved()
     stage.counts(lost=0)
+
+
+@scenario()
+def an_old_primary_that_has_crashed_while_it_was_closed_can_be_promoted_again(stage: Stage) -> None:
+    lab, c, old = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-a")
+    lab.a.kill_postgres()
+    stage.moved(60)
+    old.start()
+    lab.until((old.data_dir / "lease_guard.held").exists, 30, "the guard has noted what it holds")
+    old.execute("SELECT pg_switch_wal()")
+    lab.a.kill_postgres()
+    old.start()
+    lab.b.kill_postgres()
+    forced = ("--force=standby,ready,gap", "--reason", "nothing else is left", "--confirm", "app")
+    lab.until(lambda: c.ctl_text("promote", "site-a", "--no-wait", *forced), 30, "the promotion begins")
+    lab.until(lambda: lab.try_write("site-a"), 60, "site-a takes writes")
 
 
 @scenario(timing=QUIET)

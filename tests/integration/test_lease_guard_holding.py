@@ -46,6 +46,40 @@ class HoldingTest(unittest.TestCase):
         server.sql("CREATE TABLE t AS SELECT generate_series(1, 1000)")
         wait_until(lambda: self.holds(server) > before, "the end moves with the writes")
 
+    def test_nor_does_a_restart(self):
+        """A server that archives skips to the next segment at each shutdown."""
+        server = self.server(settings={"archive_mode": "on", "archive_command": "true"})
+        for epoch, mode in enumerate(("fast", "immediate"), 1):
+            before = self.holds(server)
+            for _ in range(2):
+                self.write_while_closed(server)
+                server.stop(mode)
+                server.start()
+                self.assertEqual(self.holds(server), before)
+                self.assertLessEqual(int(server.status()["replayed_lsn"]), before)
+            server.must_open(epoch)
+            server.sql(f"CREATE TABLE t{epoch} ()")
+            end = lsn(server.sql("SELECT pg_current_wal_flush_lsn()")[0][0])
+            server.stop("immediate")
+            server.start()
+            self.assertGreaterEqual(self.holds(server), end)
+
+    @staticmethod
+    def write_while_closed(server):
+        wait_until(lambda: os.path.exists(os.path.join(server.data, "lease_guard.held")), "it has noted what it holds")
+        server.sql("VACUUM FREEZE")
+        server.sql("CHECKPOINT")
+
+    def test_a_server_that_has_become_a_standby_counts_all_that_it_replays(self):
+        server = self.server()
+        before = self.holds(server)
+        self.write_while_closed(server)
+        server.stop("immediate")
+        os.utime(os.path.join(server.data, "standby.signal"))
+        server.start()
+        self.assertGreater(self.holds(server), before)
+        self.assertNotIn("lease_guard.held", os.listdir(server.data))
+
     @staticmethod
     def write_to_the_border_of_a_page(server):
         """Writes until the last WAL record ends exactly at a page border, so the next record would begin after the next page's header."""

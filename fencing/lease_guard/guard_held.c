@@ -1,0 +1,81 @@
+#include "guard_held.h"
+
+#include "postgres.h"
+
+#include <unistd.h>
+
+#include "access/xlog.h"
+#include "access/xlogrecovery.h"
+#include "storage/fd.h"
+
+#include "guard_state.h"
+
+#define HELD_FILE "lease_guard.held"
+
+/* Such a server replays the WAL of another, which does count. Its directory may be a copy that has brought the file along. */
+static bool starts_as_copy(void)
+{
+    return access(STANDBY_SIGNAL_FILE, F_OK) == 0 || access(RECOVERY_SIGNAL_FILE, F_OK) == 0;
+}
+
+/* 0 if there is no file, or if its write was cut off. */
+static uint64 read_file(void)
+{
+    FILE *file = AllocateFile(HELD_FILE, "r");
+    char line[32], *end = NULL;
+    uint64 lsn = 0;
+
+    if (file == NULL)
+        return 0;
+    if (fgets(line, sizeof line, file) != NULL)
+        lsn = strtou64(line, &end, 10);
+    (void)FreeFile(file);
+    return end != NULL && *end == '\n' ? lsn : 0;
+}
+
+void guard_held_read(void)
+{
+    bool may_grow = guard->opened || guard->rules.clone || starts_as_copy();
+
+    if (may_grow || access(BACKUP_LABEL_FILE, F_OK) == 0)
+        guard_held_forget();
+    else
+        guard->held_lsn = read_file();
+    guard->held_due = !may_grow && guard->held_lsn == 0;
+    if (guard->held_lsn != 0)
+        ereport(LOG,
+                (errmsg("lease_guard: this server has had no lease since %X/%X, so its later WAL does not count",
+                        LSN_FORMAT_ARGS(guard->held_lsn)),
+                 errhint("Only if you have since copied newer data over this directory: remove \"%s\" and restart.",
+                         HELD_FILE)));
+}
+
+static void write_file(uint64 lsn)
+{
+    FILE *file = AllocateFile(HELD_FILE, "w");
+    bool written = file != NULL && fprintf(file, UINT64_FORMAT "\n", lsn) > 0;
+
+    if (file == NULL || FreeFile(file) != 0 || !written)
+        ereport(LOG, (errcode_for_file_access(), errmsg("lease_guard: cannot write \"%s\": %m", HELD_FILE)));
+    else if (fsync_fname_ext(HELD_FILE, false, false, LOG) == 0)
+        (void)fsync_fname_ext(".", true, false, LOG);
+}
+
+void guard_held_write(void)
+{
+    LWLockAcquire(guard->lock, LW_EXCLUSIVE);
+    if (guard->held_due && !RecoveryInProgress()) {
+        guard->held_due = false;
+        write_file(Max(GetXLogReplayRecPtr(NULL), guard->found_lsn));
+    }
+    LWLockRelease(guard->lock);
+}
+
+/* A file that cannot be removed keeps the next instance closed until the service is paused, which is the safe side. */
+void guard_held_forget(void)
+{
+    guard->held_due = false;
+    guard->held_lsn = 0;
+    if (access(HELD_FILE, F_OK) == 0)
+        (void)durable_unlink(HELD_FILE, LOG);
+}
