@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/field.h"
 #include "base/text.h"
+#include "io/clock.h"
 #include "io/http_call.h"
 
 #include <inttypes.h>
@@ -10,6 +11,7 @@
 #include <string.h>
 
 #define LINE_MAX_BYTES 4096
+#define LOOK_MS 3000 /* between two questions whether the node is in touch, and for the answer */
 
 static void print_event(const struct ctl *ctl, const struct json_t *event)
 {
@@ -22,6 +24,9 @@ static void print_event(const struct ctl *ctl, const struct json_t *event)
 
 struct streaming {
     const struct ctl *ctl;
+    const struct http_call_request *request;
+    int64_t look_us; /* when the node is asked next */
+    bool stale;
     char line[LINE_MAX_BYTES];
     size_t used;
 };
@@ -54,16 +59,47 @@ static bool on_data(void *ctx, const char *data, size_t length)
     return fflush(s->ctl->out) == 0;
 }
 
+/* The stream of a node that is cut off or hangs looks like that of a quiet night. */
+static void on_wait(void *ctx)
+{
+    struct streaming *s = ctx;
+    struct http_call_request health = { .socket_path = s->request->socket_path,
+                                        .server = s->request->server,
+                                        .tls = s->request->tls,
+                                        .method = "GET",
+                                        .target = "/healthz",
+                                        .timeout_ms = LOOK_MS };
+    struct http_call_answer answer = { .code = 0 };
+    struct error err = ERROR_NONE;
+    bool stale;
+
+    if (clock_now_us() < s->look_us)
+        return;
+    stale = http_call(&health, &answer, &err) != STATUS_OK || answer.code == 503;
+    if (stale && !s->stale)
+        (void)fprintf(s->ctl->err, "coordctl: events may be missing from here on: the node %s. Ask another node\n",
+                      answer.code == 503 ? "has no leader, or is behind it" : "does not answer");
+    if (!stale && s->stale)
+        (void)fprintf(s->ctl->err, "coordctl: the node is up to date again\n");
+    http_call_answer_free(&answer);
+    s->stale = stale;
+    s->look_us = clock_now_us() + LOOK_MS * INT64_C(1000);
+}
+
 static int follow(const struct ctl *ctl, const char *target)
 {
     struct streaming *s = calloc(1, sizeof *s);
-    struct http_call_request request = { .method = "GET", .target = target, .on_data = on_data, .ctx = s };
+    struct http_call_request request = {
+        .method = "GET", .target = target, .on_data = on_data, .on_wait = on_wait, .ctx = s
+    };
     struct http_call_answer answer;
     struct error err = ERROR_NONE;
     int exit_code = CTL_OK;
 
     ASSERT(s != NULL);
     s->ctl = ctl;
+    s->request = &request;
+    s->look_us = clock_now_us() + LOOK_MS * INT64_C(1000);
     if (ctl_request(ctl, &request, &answer, &err) != STATUS_OK) {
         bool lost = err.status == STATUS_UNKNOWN; /* the stream broke; a read has no outcome to doubt */
         exit_code = ctl_fail(ctl, lost ? STATUS_UNREACHABLE : err.status,

@@ -63,6 +63,8 @@ static int on_progress(void *ctx, curl_off_t down_max, curl_off_t down, curl_off
     (void)down;
     (void)up_max;
     (void)up;
+    if (answered(call) && call->request->on_wait != NULL)
+        call->request->on_wait(call->request->ctx);
     return !answered(call) && clock_now_us() > call->deadline_us;
 }
 

@@ -22,6 +22,7 @@ struct http_call_request {
     int64_t timeout_ms; /* for everything; for a stream: until its headers are there */
     /* NULL: the body is collected. Else it is handed over piece by piece, without a deadline, until false is returned. */
     bool (*on_data)(void *ctx, const char *data, size_t data_bytes);
+    void (*on_wait)(void *ctx); /* may be NULL. Called every second or more often while such a stream lasts */
     void *ctx;
 };
 

@@ -97,6 +97,18 @@ class Api(support.LabTest):
         code, _, err = self.ctl("bob", self.nodes, "incidents")
         self.assertEqual((code, err), (0, f"coordctl: {alone.api} has no leader, or is behind it\n"))
 
+    def test_whoever_follows_the_events_is_told_while_the_node_is_cut_off(self):
+        alone, *others = self.nodes
+        self.start(*self.nodes)
+        argv = [self.coordctl, "--server", alone.api, "--pki", str(self.authority / "bob"), "events", "-f"]
+        follower = self.lab.processes.start("follower", argv, self.work / "follower.log")
+        self.lab.until(follower.log_tail, 30, "the first events")
+        for node in others:
+            node.kill()
+        self.lab.until(lambda: "events may be missing from here on: the node has no leader" in follower.log_tail(), 30, "the warning")
+        self.start(*others)
+        self.lab.until(lambda: "up to date again" in follower.log_tail(), 30, "its end")
+
     def test_a_name_server_that_is_silent_is_not_waited_for_beyond_the_timeout(self):
         """In a mount namespace of coordctl's own, /etc/resolv.conf names a server that takes questions and answers none."""
         self.start(*self.nodes)
