@@ -115,7 +115,7 @@ struct add_request {
 };
 
 static const struct field add_fields[] = {
-    FIELD(add_request, member.name, "name", TEXT, .required = true, .shape = &shape_name),
+    FIELD(add_request, member.name, "name", TEXT, .required = true, .shape = &shape_node),
     FIELD(add_request, member.site, "site", TEXT, .required = true, .shape = &shape_name),
     FIELD(add_request, member.address, "address", TEXT, .required = true, .shape = &shape_node_address),
     FIELD(add_request, member.witness, "witness", BOOL),
@@ -183,20 +183,17 @@ void api_member_add(const struct api_call *c)
 
 /* ---- remove, promote, demote ---- */
 
-/* By name, or else by id: a founding member's name may be a number too, and then the id of another member. */
+/* By name or by id. No name is a number. */
 static const struct member *member_named(const struct state *s, const char *text)
 {
-    const struct member *by_id = NULL;
     char id[24];
 
     for (const struct member *m = s->members; m < s->members + NODES_MAX; m++) {
         text_set(id, sizeof id, "%" PRIu64, m->id);
-        if (m->id != 0 && text_equal(m->name, text))
+        if (m->id != 0 && (text_equal(m->name, text) || text_equal(id, text)))
             return m;
-        if (m->id != 0 && text_equal(id, text))
-            by_id = m;
     }
-    return by_id;
+    return NULL;
 }
 
 static void on_changed(struct api_submission *submission)

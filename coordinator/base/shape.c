@@ -18,6 +18,11 @@ bool shape_is_name(const char *text)
     return length > 0 && length < NAME_MAX_BYTES && text[length] == '\0' && text[0] != '-' && text[length - 1] != '-';
 }
 
+bool shape_is_node(const char *text)
+{
+    return shape_is_name(text) && text[strspn(text, DIGITS)] != '\0';
+}
+
 bool shape_is_path(const char *text)
 {
     for (const char *p = text; *p != '\0'; p++)
@@ -144,6 +149,7 @@ bool shape_is_secret(const char *text)
 }
 
 const struct shape shape_name = { shape_is_name, "a name (a-z, 0-9 and '-', at most 31)" };
+const struct shape shape_node = { shape_is_node, "a name (a-z, 0-9 and '-', at most 31) that is not a number" };
 const struct shape shape_program = { shape_is_name, "the name of a program that the hosts' own files list" };
 const struct shape shape_key = { shape_is_name, "the name of a secret that the hosts' own files list" };
 const struct shape shape_path = { shape_is_path, "an absolute path" };

@@ -7,6 +7,7 @@
 
 /* a-z 0-9 and '-', beginning and ending with a letter or digit, at most 31 characters: names appear in DNS, paths and status lines. */
 bool shape_is_name(const char *text);
+bool shape_is_node(const char *text); /* a name that cannot be taken for a member's id */
 bool shape_is_path(const char *text); /* absolute, no ".." */
 /* A numeric "127.0.0.1:7400" or "[::1]:7400", as it is printed back: no leading zeros. */
 bool shape_is_address(const char *text);
@@ -25,8 +26,8 @@ struct shape {
 };
 /* shape_program and shape_key are names, too: they refer to entries of the hosts' own files. */
 extern const struct shape shape_line, shape_mail_address;
-extern const struct shape shape_name, shape_program, shape_key, shape_path, shape_address, shape_node_address, shape_ip,
-    shape_host, shape_domain, shape_url, shape_secret, shape_variable;
+extern const struct shape shape_name, shape_node, shape_program, shape_key, shape_path, shape_address,
+    shape_node_address, shape_ip, shape_host, shape_domain, shape_url, shape_secret, shape_variable;
 /* A text that fails this shape may hold a secret, so no message quotes it. */
 bool shape_hides(const struct shape *shape);
 

@@ -25,7 +25,7 @@ static const struct shape word = { NULL, "a word of a command" };
 static const struct field member_fields[] = {
     FIELD(config_member, id, "id", INT, .required = true, .min = 1, .max = INT32_MAX, .example = "1",
           .help = "The node's number in Raft. Never give it to another node, even after this node is gone."),
-    FIELD(config_member, node, "node", TEXT, .required = true, .shape = &shape_name, .example = "a1",
+    FIELD(config_member, node, "node", TEXT, .required = true, .shape = &shape_node, .example = "a1",
           .help = "The node's name. No two nodes may share a name."),
     FIELD(config_member, site, "site", TEXT, .required = true, .shape = &shape_name, .example = "site-a",
           .help = "The node's site: when that site fails, the node fails with it."),
@@ -151,7 +151,7 @@ static const struct field tls_fields[] = {
 static const struct record tls_record = RECORD("tls", tls_fields);
 
 static const struct field fields[] = {
-    FIELD(node_config, node, "node", TEXT, .required = true, .shape = &shape_name, .example = "a1",
+    FIELD(node_config, node, "node", TEXT, .required = true, .shape = &shape_node, .example = "a1",
           .help = "This node's name."),
     FIELD(node_config, site, "site", TEXT, .required = true, .shape = &shape_name, .example = "site-a",
           .help = "This node's site: when that site fails, the node fails with it."),

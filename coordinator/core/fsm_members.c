@@ -57,22 +57,11 @@ static struct member *free_member(struct state *s)
     return NULL;
 }
 
-static bool is_number(const char *name)
-{
-    while (*name >= '0' && *name <= '9')
-        name++;
-    return *name == '\0';
-}
-
 static bool add_refused(const struct state *s, const struct command_member_add *in, struct outcome *o)
 {
-    if (s->cluster_id == 0 || !shape_is_name(in->name) || !shape_is_node_address(in->address) ||
+    if (s->cluster_id == 0 || !shape_is_node(in->name) || !shape_is_node_address(in->address) ||
         !shape_is_name(in->site)) { /* names appear unescaped in metrics and paths */
         fsm_refuse(o, "a member needs a cluster, a name, an address with a port, and a site");
-        return true;
-    }
-    if (is_number(in->name)) { /* a repeated `members remove` would take two nodes */
-        fsm_refuse(o, "the name %s could be taken for a member's id: choose one with a letter", in->name);
         return true;
     }
     for (unsigned i = 0; i < NODES_MAX; i++) {

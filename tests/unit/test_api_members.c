@@ -105,7 +105,7 @@ TEST(another_node_is_asked_to_lead)
 TEST(a_new_name_is_no_number_since_that_means_an_id)
 {
     assert_int_equal(call("POST", "/v1/members", "{\"name\":\"2\",\"site\":\"site-d\",\"address\":\"10.0.0.4:7400\"}"),
-                     409);
+                     400);
     assert_non_null(member("b1"));
     assert_int_equal(call("POST", "/v1/members/2/remove", NULL), 200);
     assert_null(member("b1"));

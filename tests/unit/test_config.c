@@ -279,6 +279,7 @@ TEST(names_paths_urls_and_secrets_have_a_shape)
     assert_false(shape_is_name("a-"));
     assert_false(shape_is_name("a.b"));
     assert_false(shape_is_name("abcdefghijklmnopqrstuvwxyz0123456"));
+    assert_true(shape_is_node("1a") && !shape_is_node("12") && !shape_is_node("a.b"));
     assert_true(shape_is_path("/a/b..c"));
     assert_false(shape_is_path("a"));
     assert_false(shape_is_path("/a/../b"));
