@@ -296,21 +296,28 @@ static service_id place_for(const struct state *s, const char *name)
     return service;
 }
 
-/* Steps whose keys were corrected begin anew, even if they had succeeded. A running attempt is given up; its node sees that in the state.
- * A corrected address or health page repeats only the steps that read it: a flush or a restore must not run again. A change of `approve`
+/* Step `a` of `now` has become `b` of `next`, and would do something else at `site`. A corrected address or health page concerns only the steps that read it:
+ * a flush or a restore must not run again. */
+static bool is_mended(const struct service_config *now, const struct takeover_step *a,
+                      const struct service_config *next, const struct takeover_step *b, site_id site)
+{
+    const struct site_config *was = service_config_site(now, site), *is = service_config_site(next, site);
+    bool moved = !text_equal(was->publish_address, is->publish_address) || !text_equal(was->health_url, is->health_url);
+
+    return (moved && b->reads_site) || !text_equal(a->action, b->action) || !text_equal(a->with, b->with);
+}
+
+/* Steps whose keys were corrected begin anew, even if they had succeeded. A running attempt is given up; its node sees that in the state. A change of `approve`
  * concerns only a step that is still to begin. */
 static void begin_mended_steps(struct state *s, struct service *svc, const struct service_config *next)
 {
     const struct service_config *now = &svc->config;
-    const struct site_config *was = service_config_site(now, svc->operation.to);
-    const struct site_config *is = service_config_site(next, svc->operation.to);
-    bool moved = !text_equal(was->publish_address, is->publish_address) || !text_equal(was->health_url, is->health_url);
 
     for (unsigned i = 0; i < svc->operation.run_count; i++) {
         struct step_run *run = &svc->operation.runs[i];
         const struct takeover_step *a = service_config_step(now, run->takeover);
         const struct takeover_step *b = service_config_step(next, run->takeover);
-        bool mended = (moved && b->reads_site) || !text_equal(a->action, b->action) || !text_equal(a->with, b->with);
+        bool mended = is_mended(now, a, next, b, svc->operation.to);
 
         if (run->step != STEP_TAKEOVER ||
             !(mended || (run->state == RUN_PENDING && run_tries(run) == 0 && a->approve != b->approve)))
@@ -321,21 +328,22 @@ static void begin_mended_steps(struct state *s, struct service *svc, const struc
     }
 }
 
-static bool has_ended(const struct service *svc, const char *step)
+static bool has_ended(const struct service *svc, const struct service_config *next, const struct takeover_step *step)
 {
     for (unsigned i = 0; i < svc->config.takeover_count; i++)
-        if (text_equal(svc->config.takeover[i].name, step))
-            return (svc->takeover_owed & (1u << i)) == 0;
+        if (text_equal(svc->config.takeover[i].name, step->name))
+            return (svc->takeover_owed & (1u << i)) == 0 &&
+                   !is_mended(&svc->config, &svc->config.takeover[i], next, step, svc->primary);
     return false;
 }
 
-/* takeover_owed, by the places of the steps in `next`. A new name may stand for a step that was owed. */
+/* takeover_owed, by the places of the steps in `next`. A new name may stand for a step that was owed, and a corrected step is owed again. */
 static uint16_t owed_in(const struct service *svc, const struct service_config *next)
 {
     uint16_t owed = 0;
 
     for (unsigned i = 0; svc->takeover_owed != 0 && i < next->takeover_count; i++)
-        if (!has_ended(svc, next->takeover[i].name))
+        if (!has_ended(svc, next, &next->takeover[i]))
             owed |= (uint16_t)(1u << i);
     return owed;
 }
