@@ -51,14 +51,29 @@ bool outage_is_of_primary(const struct service *svc, int64_t now_ms)
     return svc->outage.lasts && (svc->outage.site == svc->primary || is_long_unusable(&svc->outage, now_ms));
 }
 
-/* A DNS step has not been approved. The application may pass its health check while no client finds it. */
+/* A bit for each open run that points DNS, or that such a run waits for. A step comes only after earlier ones. */
+static uint32_t runs_that_dns_needs(const struct service *svc)
+{
+    const struct operation *op = &svc->operation;
+    uint32_t runs = 0;
+
+    for (unsigned i = op->run_count; i-- > 0;) {
+        const struct step_run *run = &op->runs[i];
+
+        if (run->step == STEP_TAKEOVER && !run_ended(run) &&
+            ((runs & 1u << i) != 0 || service_config_step(&svc->config, run->takeover)->points_dns))
+            runs |= 1u << i | plan_run_behind(&svc->config, op, run);
+    }
+    return runs;
+}
+
+/* DNS waits for an approval. The application may pass its health check while no client finds it. */
 static bool is_forgotten(const struct state *s, const struct service *svc, const struct step_run *run)
 {
     const struct operation *op = &svc->operation;
 
-    return run->step == STEP_TAKEOVER && run_held(run) &&
-           service_config_step(&svc->config, run->takeover)->points_dns && op->promoted_ms <= s->now_ms - APPROVAL_MS &&
-           plan_run_due(svc, op, run, RUN_HELD_MS);
+    return run_held(run) && op->promoted_ms <= s->now_ms - APPROVAL_MS && plan_run_due(svc, op, run, RUN_HELD_MS) &&
+           (runs_that_dns_needs(svc) & 1u << (run - op->runs)) != 0;
 }
 
 /* The primary has moved as planned, but a step that leads the clients there keeps failing, hangs, or waits for a person. */
