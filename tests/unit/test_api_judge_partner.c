@@ -186,6 +186,9 @@ TEST_ON(the_standby_that_holds_up_the_first_lease_is_named, struct core *k)
     core_app(k)->primary = SITE_NONE;
     core_app(k)->lease = (struct lease){ 0 };
     assert_says(judge(k)->summary, "has loaded lease_guard");
+    core_app(k)->views[A].opinions[state_member_slot(&k->state, NODE_A)].obstacle = OBSTACLE_NO_SOCKET;
+    assert_says(judge(k)->way_out, "guard_socket");
+    core_app(k)->views[A].opinions[state_member_slot(&k->state, NODE_A)].obstacle = OBSTACLE_NONE;
     core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].role = ROLE_UNKNOWN;
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_says(judge(k)->summary,

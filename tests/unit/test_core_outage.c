@@ -208,6 +208,23 @@ TEST_ON(a_switchover_whose_dns_nobody_approves_is_an_outage, struct core *k)
     assert_due(k, CHAT, NOTICE_BEGAN);
 }
 
+TEST_ON(so_is_one_whose_dns_comes_after_a_step_that_nobody_approves, struct core *k)
+{
+    struct takeover_step *steps = core_app(k)->config.takeover;
+
+    for (unsigned i = 0; i < 3; i++) {
+        steps[i].approve = i == 0;
+        steps[i].points_dns = i == 2;
+        steps[i].after_count = i > 0 ? 1 : 0;
+        text_set(steps[i].after[0], sizeof steps[i].after[0], "%s", i > 0 ? steps[i - 1].name : "");
+    }
+    switch_the_database_over(k);
+    assert_accepted(core_pass_in_log(k, MINUTE_MS / 2), k);
+    assert_due(k, CHAT, NOTICE_NONE);
+    assert_accepted(core_pass_in_log(k, MINUTE_MS), k);
+    assert_due(k, CHAT, NOTICE_BEGAN);
+}
+
 TEST_ON(a_switchover_whose_step_keeps_failing_is_an_outage, struct core *k)
 {
     switch_the_database_over(k);
@@ -396,6 +413,29 @@ TEST_ON(the_time_of_a_pause_does_not_count_as_unusable, struct core *k)
     assert_false(outage_waits_for_entry(&core_app(k)->outage, k->now_ms));
     assert_accepted(core_set(k, SERVICE_RESUME), k);
     assert_int_equal(core_app(k)->outage.id, 0);
+}
+
+TEST_ON(a_finished_step_is_owed_again_if_it_is_corrected_while_others_are_owed, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    core_app(k)->takeover_owed = 1u << 1;
+    for (unsigned i = 0; i < config.takeover_count; i++)
+        config.takeover[i].reads_site = i == 0;
+    text_set(config.sites[0].publish_address, sizeof config.sites[0].publish_address, "192.0.2.99");
+    assert_accepted(core_configure(k, &config), k);
+    assert_int_equal(core_app(k)->takeover_owed, 1u << 0 | 1u << 1);
+}
+
+TEST_ON(a_late_request_for_owed_steps_starts_nothing, struct core *k)
+{
+    struct command *c = core_command(k, COMMAND_OPERATION_START);
+
+    command_start(c, &k->state, APP, OPERATION_TAKEOVER, A);
+    text_set(c->operation_start.reason, sizeof c->operation_start.reason, "%s",
+             phrase_of(PHRASE_TAKEOVER_OWED, "").facts);
+    assert_refused(core_apply(k), k);
+    core_expect_reason(k, "no step is owed");
 }
 
 TEST_ON(takeover_steps_that_were_removed_are_not_owed, struct core *k)

@@ -19,6 +19,8 @@ TEST_ON(the_other_standbys_are_free_only_when_the_primary_renews, struct core *k
     assert_refused(core_start(k, OPERATION_PROMOTE, C, 0), k);
     core_expect_reason(k, "only site-b is known to hold");
     assert_false(partner_forbids(core_app(k), B));
+    partner_renewed(&k->state, core_app(k)); /* with a report from before the pause */
+    assert_true(partner_forbids(core_app(k), C));
     assert_accepted(core_renew(k, true), k);
     assert_false(partner_forbids(core_app(k), C));
 }

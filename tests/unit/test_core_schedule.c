@@ -157,6 +157,15 @@ TEST_ON(no_move_begins_to_a_site_where_the_check_finds_something, struct core *k
     assert_true(checks_and_moves(k));
 }
 
+TEST_ON(a_check_from_before_the_hour_clears_no_move, struct core *k)
+{
+    serve(k, plan_move(k) - k->now_ms);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    finish(k);
+    core_operation(k)->started_ms -= SCHEDULE_DAY_MS;
+    assert_false(leader_does(k, COMMAND_DRILL_START));
+}
+
 TEST_ON(an_apply_voids_the_check_before_a_move, struct core *k)
 {
     struct service_config config;
