@@ -13,23 +13,32 @@ enum redis_command {
     REDIS_PING,
     REDIS_FLUSH,
     REDIS_FOLLOW,
+    REDIS_NOT_EMPTY,
     REDIS_CAUGHT_UP,
+    REDIS_LEADS,
+    REDIS_FOLLOWS,
     REDIS_SELECT,
     REDIS_HAS_COPY,
     REDIS_MAY_FLUSH,
     REDIS_MAY_REPLICATE,
     REDIS_COMMAND_COUNT
 };
-/* The others have no word: they are the second half of `follow`, and the checks of `flush`, `promote` and `follow`. */
+/* The others have no word: they are the first half of `promote`, the second half of `follow`, and the checks. */
 static const char *const commands[] = { "promote", "ping", "flush", "follow", NULL };
 /* A script stops if the database cannot be selected; plain redis-cli would go on and empty database 0. */
 #define FLUSH "redis.call('SELECT', ARGV[1]) return redis.call('FLUSHDB', 'ASYNC')"
 /* In a cluster FLUSHDB empties one shard, and REPLICAOF is refused. A user who may not ask for INFO can still flush. */
-#define NO_CLUSTER                                                                                                     \
-    "if tostring(redis.pcall('INFO')):find('cluster_enabled:1') then return {err='this is a Redis Cluster'} end "
-#define HAS_COPY                                                                                                       \
-    "if tostring(redis.pcall('INFO')):find('since_seconds:%-1') then return {err='no link to its primary since its "   \
-    "start'} end"
+#define INFO_HAS(pattern) "tostring(redis.pcall('INFO')):find('" pattern "')"
+#define FAIL_IF(condition, why) "if " condition " then return {err='" why "'} end "
+#define NO_CLUSTER FAIL_IF(INFO_HAS("cluster_enabled:1"), "this is a Redis Cluster")
+#define NEVER_LINKED INFO_HAS("since_seconds:%-1")
+#define HAS_COPY FAIL_IF(NEVER_LINKED, "no link to its primary since its start")
+#define EMPTY "has no copy" /* a replica that has loaded its own dump has one */
+#define NOT_EMPTY FAIL_IF(NEVER_LINKED " and not " INFO_HAS(":keys="), EMPTY)
+#define LEADS FAIL_IF(INFO_HAS("role:slave"), "Redis is a replica here, and takes no writes")
+#define FOLLOWS                                                                                                        \
+    FAIL_IF(INFO_HAS("role:master") " or " INFO_HAS("link_status:down"),                                               \
+            "Redis follows no other, so a move would bring old data")
 _Static_assert(sizeof NO_CLUSTER HAS_COPY <= ALLOWED_WORD_MAX_BYTES, "the longest script is not cut");
 #define CAUGHT_UP                                                                                                      \
     "return redis.call('INFO', 'replication'):find('master_link_status:up') or "                                       \
@@ -47,6 +56,9 @@ static const struct {
     [REDIS_PING] = { "PING", .words = { "PING" } },
     [REDIS_FLUSH] = { "FLUSHDB", .words = { "EVAL", NO_CLUSTER FLUSH, "0" } },
     [REDIS_FOLLOW] = { "REPLICAOF HOST PORT", { "REPLICAOF" }, REDIS_CAUGHT_UP },
+    [REDIS_NOT_EMPTY] = { "INFO", .words = { "EVAL", NOT_EMPTY, "0" } },
+    [REDIS_LEADS] = { "INFO", { "EVAL", LEADS, "0" }, REDIS_HAS_COPY },
+    [REDIS_FOLLOWS] = { "INFO", { "EVAL", FOLLOWS, "0" }, REDIS_HAS_COPY },
     [REDIS_CAUGHT_UP] = { "master_link_status:up", .words = { "EVAL", CAUGHT_UP, "0" } },
     [REDIS_SELECT] = { "SELECT", { "EVAL", NO_CLUSTER "return redis.call('SELECT', ARGV[1])", "0" }, REDIS_MAY_FLUSH },
     [REDIS_HAS_COPY] = { "INFO", { "EVAL", NO_CLUSTER HAS_COPY, "0" }, REDIS_MAY_REPLICATE },
@@ -165,24 +177,30 @@ static enum status program_of(const struct attempt *a, const struct url_login *l
     return keys->command == REDIS_FOLLOW ? add_primary(a, login, program, err) : STATUS_OK;
 }
 
-static void begin(struct attempt *a);
+static void ask(struct attempt *a);
 
 static void on_ended(struct attempt *a, const struct error *err)
 {
     struct redis_keys *keys = a->with; /* the attempt's own copy */
 
-    if (err != NULL) {
+    if (keys->command == REDIS_NOT_EMPTY && err != NULL && strstr(err->text, EMPTY) != NULL) {
+        step_end_failed(a, "Redis is empty, and has not reached its primary since its start: mend that link, or "
+                           "promote it by hand and lose the data");
+    } else if (keys->command == REDIS_NOT_EMPTY) { /* also after another error: a stale replica may refuse scripts */
+        keys->command = REDIS_PROMOTE;
+        ask(a);
+    } else if (err != NULL) {
         step_end_failed(a, "%s", err->text);
     } else if (redis_commands[keys->command].then == REDIS_PROMOTE) {
         step_end_ok(a, "%s after %" PRId64 " ms", redis_commands[keys->command].typed,
                     (clock_now_us() - a->t0_us) / 1000);
     } else {
         keys->command = redis_commands[keys->command].then;
-        begin(a);
+        ask(a);
     }
 }
 
-static void begin(struct attempt *a)
+static void ask(struct attempt *a)
 {
     const struct redis_keys *keys = a->with;
     struct allowed_program program = { .word_count = 0 };
@@ -199,13 +217,25 @@ static void begin(struct attempt *a)
     explicit_bzero(&login, sizeof login);
 }
 
+/* After the move, `follow` would copy an empty server over the only one that has the data. */
+static void begin(struct attempt *a)
+{
+    struct redis_keys *keys = a->with; /* the attempt's own copy */
+
+    if (keys->command == REDIS_PROMOTE)
+        keys->command = REDIS_NOT_EMPTY;
+    ask(a);
+}
+
 static void check(struct attempt *a)
 {
     struct redis_keys *keys = a->with; /* the attempt's own copy */
 
-    if (keys->command != REDIS_PING)
+    if (keys->command == REDIS_PROMOTE && a->settled) /* a restart takes Redis back to the role in its file */
+        keys->command = text_equal(a->site_name, a->primary_name) ? REDIS_LEADS : REDIS_FOLLOWS;
+    else if (keys->command != REDIS_PING)
         keys->command = keys->command == REDIS_FLUSH ? REDIS_SELECT : REDIS_HAS_COPY;
-    begin(a);
+    ask(a);
 }
 
 const struct action action_redis = {

@@ -7,6 +7,7 @@
 #include "action/message.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "core/stand_down.h"
 #include "io/clock.h"
 #include "io/log.h"
 #include "node/runner.h"
@@ -173,6 +174,7 @@ static void begin_service(struct checks *c, const struct state *s, service_id se
     text_set(a->primary_name, sizeof a->primary_name, "%s", state_site_name(s, svc->primary));
     a->site = c->config.own(c->config.ctx);
     text_set(a->site_name, sizeof a->site_name, "%s", state_site_name(s, a->site));
+    a->settled = stand_down_settled(svc, a->site);
     begin_step(c, 0);
 }
 

@@ -44,6 +44,14 @@ void stand_down_operation_ended(struct service *svc)
         svc->leave_owed = with_site(svc->leave_owed, op->to, false);
 }
 
+bool stand_down_settled(const struct service *svc, site_id site)
+{
+    bool moves = operation_active(&svc->operation) && svc->operation.kind != OPERATION_RUNBOOK;
+
+    return site < SITES_MAX && lease_live(&svc->lease) && !moves && svc->takeover_owed == 0 &&
+           ((svc->leave_owed & (1u << site)) == 0 || svc->config.on_leave[0] == '\0');
+}
+
 bool stand_down_pending(const struct state *s, service_id service, site_id site, struct phrase *why)
 {
     const struct service *svc = &s->services[service];

@@ -15,5 +15,7 @@ void stand_down_operation_ended(struct service *svc);
 bool stand_down_pending(const struct state *s, service_id service, site_id site, struct phrase *why);
 /* For a leader, while no operation is active. True: `out` starts one of the two. */
 bool stand_down_next(const struct state *s, service_id service, int64_t now_ms, struct command *out);
+/* The service has a primary, and no takeover or `on_leave` is still to change what runs at `site`. */
+bool stand_down_settled(const struct service *svc, site_id site);
 
 #endif

@@ -28,6 +28,7 @@ struct attempt {
     char primary_name[NAME_MAX_BYTES];
     char node_name[NAME_MAX_BYTES];
     bool enforced; /* service_enforced() */
+    bool settled;  /* stand_down_settled() at its site */
     struct service_config config;
     char argument[ARGUMENT_MAX_BYTES]; /* of a runbook */
     bool second_level;                 /* switch_off: plan_second_level() */

@@ -10,6 +10,7 @@
 #include "core/partner.h"
 #include "core/plan.h"
 #include "core/promotion.h"
+#include "core/stand_down.h"
 #include "io/log.h"
 
 #define RESUBMIT_US INT64_C(100000) /* after a submission that is not, or may not be, in the log */
@@ -189,6 +190,7 @@ static void fill(struct attempt *a, const struct state *s, const struct service 
     (void)text_copy(a->site_name, sizeof a->site_name, state_site_name(s, run->site));
     (void)text_copy(a->node_name, sizeof a->node_name, state_node_name(s, a->runner->self));
     a->enforced = service_enforced(svc);
+    a->settled = stand_down_settled(svc, run->site);
     a->stops = run->step == STEP_FENCE && run->attempt > 1 && plan_fence_stops(s, &svc->operation);
     a->second_level = plan_second_level(s, svc, run);
     a->in_order = run->step == STEP_FENCE && svc->operation.kind == OPERATION_SWITCHOVER;

@@ -74,6 +74,26 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
             self.assertEqual(self.ask(self.replica, "GET", "who"), "a")
         self.assertEqual(self.ask(self.replica, "SET", "who", "b"), "OK")
 
+    def test_a_replica_without_a_copy_is_not_promoted(self) -> None:
+        empty = self.start(f"replicaof 127.0.0.1 {free_port()}\ndbfilename none.rdb")
+        self.assertIn("Redis is empty", self.do("promote", self.url(empty))[1])
+        self.assertIn("role:slave", self.ask(empty, "INFO"))
+        for stale in ("yes", "no"):  # these load the first replica's dump; the second refuses scripts
+            restarted = self.start(f"replicaof 127.0.0.1 {free_port()}")
+            self.assertEqual(self.ask(restarted, "CONFIG", "SET", "replica-serve-stale-data", stale), "OK")
+            self.assertTrue(self.do("promote", self.url(restarted))[0])
+            self.assertEqual(self.ask(restarted, "GET", "who"), "a")
+
+    def test_a_check_finds_a_server_in_the_wrong_role_for_its_site(self) -> None:
+        with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-b"):
+            self.assertTrue(self.do("promote", self.url(self.primary))[0])
+            self.assertIn("takes no writes", self.do("promote", self.url(self.replica))[1])
+        with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-a"):
+            self.assertTrue(self.do("promote", self.url(self.replica))[0])
+            self.assertIn("follows no other", self.do("promote", self.url(self.primary))[1])
+            self.servers[0].kill()
+            self.wait(lambda: "follows no other" in self.do("promote", self.url(self.replica))[1])
+
     def follow(self, port: int) -> tuple[bool, str]:
         secret = Path(self.directory.name) / "primary"
         secret.write_text(f"redis://127.0.0.1:{port}\n", encoding="utf-8")

@@ -208,6 +208,7 @@ static void leave_and_begin_to_stand_down(struct core *k)
     assert_false(leader_does(k, COMMAND_OPERATION_START));
     assert_refused(core_start(k, OPERATION_SWITCHOVER, A, 0), k);
     core_expect_reason(k, "coordctl run leave --site site-a");
+    assert_true(stand_down_settled(core_app(k), B) && !stand_down_settled(core_app(k), A));
     core_pass(k, SETTLE_MS);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
     assert_string_equal(core_operation(k)->runbook, "leave");
