@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "action/action.h"
+#include "base/crc32c.h"
 #include "base/text.h"
 #include "io/http_client.h"
 
@@ -37,8 +38,8 @@ static const struct field fields[] = {
                   "The URL is stored in the log, so use `action: notify` or a program (`action: run`) for a hook whose "
                   "address is a secret."),
     FIELD(http_keys, method, "method", ENUM, .words = methods, .fallback = "GET",
-          .help = "The HTTP method. A method other than GET and HEAD is sent once per attempt, always with the same "
-                  "Idempotency-Key header."),
+          .help = "The HTTP method. A method other than GET and HEAD is sent once per attempt, with the same "
+                  "Idempotency-Key header until you correct the request."),
     FIELD(http_keys, body, "body", TEXT,
           .help = "The request's body; it is sent as JSON if it begins with `{` or `[`, else as a form. It is stored "
                   "in the log, so it must hold no secret."),
@@ -129,6 +130,18 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
         step_end_failed(a, "it waited for %s", a->waits_for);
 }
 
+/* A corrected request needs another key, or its receiver would only repeat the first answer. */
+static uint32_t fingerprint(const struct http_request *r)
+{
+    const char *const parts[] = { r->method, r->url, r->at, r->body };
+    uint32_t sum = 0;
+
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+        if (parts[i] != NULL)
+            sum = crc32c(sum, parts[i], strlen(parts[i]) + 1);
+    return sum;
+}
+
 static void ask(struct attempt *a)
 {
     const struct http_keys *keys = a->with;
@@ -147,8 +160,8 @@ static void ask(struct attempt *a)
                                     .response_bytes_max = 65536,
                                     .fresh_connection = true };
 
-    text_set(key, sizeof key, "Idempotency-Key: \"%s.%" PRIu64 ".%s.%s\"", a->config.name, a->operation, a->name,
-             a->site_name);
+    text_set(key, sizeof key, "Idempotency-Key: \"%s.%" PRIu64 ".%s.%s.%08" PRIx32 "\"", a->config.name, a->operation,
+             a->name, a->site_name, fingerprint(&request));
     step_http(a, &request, a->checks ? on_greeted : on_answer);
 }
 

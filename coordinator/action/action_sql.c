@@ -26,7 +26,8 @@ static const struct field fields[] = {
                   "user=NAME password=...`. Whoever may apply this file can run any statement as that role: give it "
                   "only the rights that the step needs."),
     FIELD(sql_keys, statement, "statement", TEXT, .required = true, .example = "SELECT count(*) FROM public.users",
-          .help = "One statement, whose answer has at most 32 rows. It runs with the search path of its role. It must "
+          .help = "One statement, whose answer has at most 32 rows: a longer one fails the attempt, "
+                  "even after the commit. It runs with the search path of its role. It must "
                   "tolerate being run twice: `current_setting('coord.operation')` gives the number of the operation, "
                   "and `coord.epoch`, `coord.service` and `coord.site` are set too. The statement is stored in the "
                   "log, so it must hold no secret."),

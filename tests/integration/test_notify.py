@@ -217,11 +217,14 @@ class Notify(unittest.TestCase):
             with mock.patch.dict(os.environ, RUN_ACTION_CHECK=f"127.0.0.1:{port}"):
                 self.assertIn(said, self.do("http://app.example.org/", "http", faster_than="300ms")[1])
 
-    def test_a_request_that_is_repeated_has_the_same_key(self) -> None:
+    def test_a_request_has_the_same_key_until_it_is_corrected(self) -> None:
         there = self.receivers()
-        for _ in range(2):
-            self.do(there.secret("plain"), "http", method="POST", body='{"text": "x"}')
-        self.assertEqual(there.requests, [("POST /chat", '"app.0..site-b"')] * 2)
+        for text in "xxy":
+            self.do(there.secret("plain"), "http", method="POST", body=f'{{"text": "{text}"}}')
+        first, repeated, corrected = (key for _, key in there.requests)
+        self.assertRegex(first, r'^"app\.0\.\.site-b\.\w{8}"$')
+        self.assertEqual(repeated, first)
+        self.assertNotEqual(corrected, first)
 
     def test_a_request_for_a_site_without_an_address_goes_to_no_other_site(self) -> None:
         there = self.receivers()
