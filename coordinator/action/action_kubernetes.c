@@ -16,6 +16,7 @@
 #define FOLDER_MAX_BYTES 150 /* with a path in it, it is one word of a command */
 #define WORDS_BEFORE 6       /* of a command, before its workloads */
 #define COMMAND_TEXT_MAX 700
+#define COUNTS "replicas:"
 #define REQUEST_TIMEOUT "--request-timeout=30s" /* a cluster that hangs is asked again, not waited for */
 
 _Static_assert(WORDS_BEFORE + WORKLOADS_MAX <= ALLOWED_WORDS_MAX, "every word of a command fits");
@@ -178,6 +179,7 @@ struct kubernetes_step {
     const struct cluster *cluster;
     unsigned place;                      /* of the next command */
     bool dry_run;                        /* the running command is one */
+    bool counts;                         /* the running command reads the numbers of replicas, and is the last */
     char right[WORKLOAD_MAX_BYTES + 10]; /* that the running command asks for: "scale deployment/api"; "": none */
 };
 
@@ -238,6 +240,19 @@ static void words_for_rollout(const struct kubernetes_keys *keys, const char *wo
         deploy_word(out, "status");
     }
     deploy_word(out, "%s", workload);
+}
+
+/* `rollout status` is content with any number of replicas, and a controller such as Argo CD may have set ours back. Prints "replicas: 2 0". */
+static void words_for_count(const struct attempt *a, struct allowed_program *out)
+{
+    const struct kubernetes_keys *keys = a->with;
+
+    ((struct kubernetes_step *)a->self)->counts = true;
+    deploy_word(out, REQUEST_TIMEOUT);
+    deploy_word(out, "get");
+    deploy_word(out, "--output=jsonpath=" COUNTS " {%s.spec.replicas}{\"\\n\"}",
+                keys->workload_count > 1 ? ".items[*]" : "");
+    words_for_workloads(keys, out);
 }
 
 extern const struct action action_kubernetes;
@@ -335,7 +350,7 @@ static void words_for_drill(const struct kubernetes_keys *keys, const struct clu
         word_for_manifests(keys, cluster, out);
 }
 
-/* Builds command number `place`, in the order apply or delete, scale, restart, waits. `a` NULL: as a person would type it. False: there are no more. */
+/* Builds command number `place`, in the order apply or delete, scale, restart, waits, count. `a` NULL: as a person would type it. False: there are no more. */
 static bool command_at(const struct kubernetes_keys *keys, const struct cluster *cluster, const struct attempt *a,
                        unsigned place, struct allowed_program *out)
 {
@@ -369,6 +384,8 @@ static bool command_at(const struct kubernetes_keys *keys, const struct cluster 
         deploy_word(out, "--timeout=24h"); /* the step's deadline comes first */
         deploy_word(out, "--for=condition=%s", keys->condition);
         deploy_word(out, "%s", keys->wait);
+    } else if (a != NULL && (keys->replicas > 0 || keys->stop)) {
+        words_for_count(a, out);
     } else {
         return false;
     }
@@ -417,7 +434,7 @@ static bool ready(const void *with, const struct site_config *here, const struct
     return cluster_of(with, allowed, lack) != NULL;
 }
 
-static void end_done(struct attempt *a)
+static void end_done(struct attempt *a, const char *remark)
 {
     const struct kubernetes_keys *keys = a->with;
     char done[DETAIL_MAX_BYTES] = "";
@@ -429,7 +446,31 @@ static void end_done(struct attempt *a)
                  keys->workload_count == 1 ? "workload" : "workloads", keys->stop ? "stopped" : "ready");
     if (keys->wait[0] != '\0')
         text_add(done, sizeof done, ", %s is %s", keys->wait, keys->condition);
-    step_end_ok(a, "%s after %" PRId64 " ms", done + 2, (clock_now_us() - a->t0_us) / 1000);
+    step_end_ok(a, "%s after %" PRId64 " ms%s", done + 2, (clock_now_us() - a->t0_us) / 1000, remark);
+}
+
+/* An autoscaler may choose any number but 0. */
+static void end_counted(struct attempt *a)
+{
+    const struct kubernetes_keys *keys = a->with;
+    const char *at = strncmp(a->output, COUNTS, strlen(COUNTS)) == 0 ? a->output + strlen(COUNTS) : "";
+
+    for (unsigned i = 0; i < keys->workload_count; i++) {
+        char *end;
+        unsigned long count = strtoul(at, &end, 10);
+
+        if (end == at) { /* a wrapper of kubectl may print the last line, and that must not hold a failover up */
+            end_done(a, "; the number of replicas could not be read");
+            return;
+        }
+        if ((count == 0) != keys->stop) {
+            step_end_failed(a, "%s was set back to %lu replicas: stop Argo CD, Flux or KEDA from setting that number",
+                            keys->workloads[i], count);
+            return;
+        }
+        at = end;
+    }
+    end_done(a, "");
 }
 
 static void on_ended(struct attempt *a, const struct error *err);
@@ -453,7 +494,7 @@ static void next(struct attempt *a)
     } else if (a->checks) {
         step_end_ok(a, "the cluster answers, and the check found nothing in the way");
     } else {
-        end_done(a);
+        end_done(a, "");
     }
 }
 
@@ -467,6 +508,8 @@ static void on_ended(struct attempt *a, const struct error *err)
         step_end_failed(a, "dry run (`unchecked: true` if only a move can pass it): %s", TEXT_SHORT(err->text, 100));
     else if (err != NULL)
         step_end_failed(a, "%s", err->text);
+    else if (k->counts)
+        end_counted(a);
     else
         next(a);
 }

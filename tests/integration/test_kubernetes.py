@@ -58,6 +58,11 @@ class Kubernetes(unittest.TestCase):
         said = process.communicate(timeout=60)[0].strip()
         return process.returncode == 0, said
 
+    def await_replicas(self, process: subprocess.Popen[str], workload: tuple[str, str, str], count: int) -> None:
+        while process.poll() is None and self.cluster.get(*workload)["spec"]["replicas"] != count:
+            time.sleep(0.05)
+        self.assertEqual(self.cluster.get(*workload)["spec"]["replicas"], count)
+
     def test_a_kustomization_is_applied_and_runs_and_a_second_time_changes_nothing(self) -> None:
         for _ in range(2):
             done, said = self.do(apply="overlays/production", workloads=["deployment/api"])
@@ -78,14 +83,23 @@ class Kubernetes(unittest.TestCase):
             self.assertTrue(self.do(apply=manifest, namespace="other")[0])
         self.cluster.start = False
         process = self.begin(namespace="other", workloads=["deployment/api", "deployment/worker"], replicas=3)
-        while self.cluster.get("other", "deployments", "worker")["spec"]["replicas"] != 3:
-            time.sleep(0.05)
-            self.assertIsNone(process.poll(), "it did not wait")
+        self.await_replicas(process, ("other", "deployments", "worker"), 3)
         with self.assertRaises(subprocess.TimeoutExpired):
             process.wait(1)
         self.cluster.start = True
         self.assertRegex(process.communicate(timeout=60)[0], "^2 workloads ready after ")
         self.assertEqual([self.cluster.get("other", "deployments", name)["spec"]["replicas"] for name in ("api", "worker")], [3, 3])
+
+    def test_a_workload_that_another_has_scaled_back_to_nothing_is_not_ready(self) -> None:
+        self.assertTrue(self.do(apply="worker.yaml")[0])
+        self.cluster.start = False
+        process = self.begin(workloads=["deployment/worker"], replicas=3)
+        self.await_replicas(process, WORKER, 3)
+        other = self.begin(workloads=["deployment/worker"], stop=True)
+        self.await_replicas(other, WORKER, 0)
+        self.cluster.start = True
+        self.assertIn("deployment/worker was set back to 0 replicas", process.communicate(timeout=60)[0])
+        self.assertIn("1 workload stopped", other.communicate(timeout=60)[0])
 
     def test_a_workload_is_restarted_stopped_and_deleted_once_however_often_it_is_tried(self) -> None:
         self.assertTrue(self.do(apply="worker.yaml")[0])
