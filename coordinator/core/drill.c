@@ -220,23 +220,36 @@ static bool give_up(const struct drill *d, struct phrase why, struct command *ou
     return true;
 }
 
+/* A node that has just restarted needs a few probes for its first opinion. */
+static bool target_is_unjudged(const struct state *s, const struct service *svc)
+{
+    site_id site = svc->drill.away;
+
+    return service_config_site(&svc->config, site) != NULL && service_site_heard(s, svc, site) &&
+           service_own_opinion(s, svc, site)->word == OPINION_UNKNOWN;
+}
+
 bool drill_ends(const struct state *s, service_id service, int64_t now_ms, struct command *out)
 {
     const struct service *svc = &s->services[service];
     const struct drill *d = &svc->drill;
     const struct step_run *off = d->operation != 0 ? operation_run(&svc->operation, STEP_SWITCH_OFF, d->home) : NULL;
+    int64_t overdue_ms = now_ms - d->started_ms - svc->lease.ttl_ms - svc->config.timing.hold_down_ms;
     struct phrase why;
 
     if (d->mode == DRILL_ISOLATED && (d->phase == DRILL_LEAVES || d->phase == DRILL_AWAY))
-        return clone_refused(s, service, d->away, now_ms, &why) && give_up(d, why, out);
+        return (primary_fails(svc) || !target_is_unjudged(s, svc)) &&
+               clone_refused(s, service, d->away, now_ms, &why) && give_up(d, why, out);
     if (!drill_simulates_loss(svc))
         return false;
     if (service_site_lost(s, svc, d->home) && (off == NULL || off->attempt == 0))
         return give_up(d, phrase_of(PHRASE_REALLY_FAILED, ""), out);
-    if (now_ms - d->started_ms > DRILL_LOSS_MS + svc->lease.ttl_ms + svc->config.timing.hold_down_ms)
+    if (overdue_ms > DRILL_LOSS_MS)
         return give_up(d, phrase_of(PHRASE_NONE_PROMOTED, ""), out);
     if (!service_enforced(svc))
         return give_up(d, phrase_of(PHRASE_PAUSED_MEANWHILE, ""), out);
+    if (overdue_ms < 0 && target_is_unjudged(s, svc)) /* so far that costs the clients nothing */
+        return false;
     return d->operation == 0 && loss_refused(s, service, d->away, now_ms, &why) && give_up(d, why, out);
 }
 

@@ -52,3 +52,23 @@ TEST_ON(a_second_failback_stays_where_the_drill_began, struct core *k)
     assert_int_equal(drill_failback_site(core_app(k), k->now_ms), A);
     assert_int_equal(drill_failback_site(core_app(k), k->now_ms + SCHEDULE_QUIET_MS), B);
 }
+
+static void outlast_a_restart(struct core *k, enum drill_mode mode)
+{
+    assert_accepted(start_as(k, mode, B, false), k);
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_UNKNOWN, ROLE_UNKNOWN, 0), k);
+    assert_false(drill_ends(&k->state, APP, k->now_ms, &next));
+    assert_int_equal(drill_ends(&k->state, APP, k->now_ms + DRILL_LOSS_MS, &next), mode == DRILL_LOSS);
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_true(drill_ends(&k->state, APP, k->now_ms, &next));
+}
+
+TEST_ON(an_isolated_drill_outlasts_a_restart_of_the_targets_node, struct core *k)
+{
+    outlast_a_restart(k, DRILL_ISOLATED);
+}
+
+TEST_ON(so_does_a_simulated_loss_until_its_failover_is_due, struct core *k)
+{
+    outlast_a_restart(k, DRILL_LOSS);
+}
