@@ -72,6 +72,11 @@ static site_id next_standby(const struct state *s, const struct service *svc, si
     return SITE_NONE;
 }
 
+bool partner_is_at_hand(const struct state *s, const struct service *svc)
+{
+    return svc->partner.site == SITE_NONE && next_standby(s, svc, SITE_NONE) != SITE_NONE;
+}
+
 void partner_choose(struct state *s, struct service *svc, enum fact why)
 {
     if (svc->partner.in_sync)

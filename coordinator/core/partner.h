@@ -55,6 +55,8 @@ static inline bool partner_is_severed_by(const struct service *svc, const struct
 bool partner_ignored(const struct service *svc, const struct enforcement *report);
 /* The partner has failed and writes wait for it, but no renewal can say so. */
 bool partner_lost_unnoticed(const struct state *s, const struct service *svc);
+/* There is no partner, but a standby streams that the next renewal can choose. */
+bool partner_is_at_hand(const struct state *s, const struct service *svc);
 /* The replication slot that a site streams from: site-a has site_a. "" for SITE_NONE. */
 void partner_slot(const struct state *s, site_id site, char slot[NAME_MAX_BYTES]);
 

@@ -113,6 +113,17 @@ static bool promotion_is_untold(const struct service *svc, site_id site)
     return run != NULL && run->state == RUN_DONE;
 }
 
+/* One renewal chooses the partner, and the next sample tells the guard. The clients of a `sync` service wait for both. */
+static bool has_news_of_partner(struct holder_service *hs, const struct state *s, const struct service *svc)
+{
+    bool at_hand = partner_strict(svc) && partner_is_at_hand(s, svc);
+    bool news = (at_hand && !hs->partner_at_hand) || (partner_strict(svc) && hs->seen_order != svc->partner.order);
+
+    hs->partner_at_hand = at_hand;
+    hs->seen_order = svc->partner.order;
+    return news;
+}
+
 void holder_tick(struct holder *h, const struct state *s, int64_t now_us)
 {
     for (unsigned i = 0; i < s->service_end; i++) {
@@ -134,6 +145,8 @@ void holder_tick(struct holder *h, const struct state *s, int64_t now_us)
             hs->promoted_epoch = svc->lease.epoch;
             hs->due_us = now_us;
         }
+        if (holds(h, svc, site) && has_news_of_partner(hs, s, svc))
+            hs->due_us = now_us;
         if (holds(h, svc, site) && hs->due_us > now_us + renew_us(hs, svc)) /* apply has shortened the interval */
             hs->due_us = now_us;
         if (now_us >= hs->due_us) {

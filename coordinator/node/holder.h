@@ -93,6 +93,8 @@ struct holder_service {
     int64_t due_us;              /* the next sample */
     epoch_t seen_epoch;          /* a new one is renewed at once */
     epoch_t promoted_epoch;      /* and once more when its server has been promoted */
+    uint64_t seen_order;         /* and for each new partner */
+    bool partner_at_hand;        /* partner_is_at_hand(), at the last tick */
     uint32_t hold_ms, renew_ms;  /* of the newest sample that opened the guard in this epoch; 0: none did */
     int64_t opened_us;           /* its asked_us: the guard counts from then, however late the answer came */
     uint32_t timeline;           /* of the server, as its guard said last; 0: not known */

@@ -92,3 +92,21 @@ TEST_ON(the_log_still_learns_of_an_open_guard, struct core *k)
     assert_true(renews(k, OBSTACLE_LACKS));
     assert_false(holder_last(SUBMITTED)->renew.enforcement.enforcing);
 }
+
+TEST_ON(a_sync_service_waits_for_no_interval_to_get_its_partner, struct core *k)
+{
+    struct service *svc = core_app(k);
+    struct opinion *b = &svc->views[B].opinions[state_member_slot(&k->state, NODE_B)];
+
+    svc->config.replication = REPLICATION_SYNC;
+    svc->partner = (struct partner){ .order = 1, .site = SITE_NONE };
+    b->streaming = false;
+    holder_tick(&holder, &k->state, now_us);
+    b->streaming = true;
+    for (unsigned asked = 2; asked <= 3; asked++) {
+        holder_tick(&holder, &k->state, now_us);
+        holder_tick(&holder, &k->state, now_us);
+        assert_int_equal(holder_count(ASKED), asked);
+        svc->partner = (struct partner){ .order = 2, .site = B };
+    }
+}
