@@ -353,6 +353,10 @@ static int await_ready(const struct ctl *ctl, const char *site, bool or_leads, i
         if (answer == NULL)
             return exit_code; /* it was said why */
         ready = json_look_bool(found, "ready") || (or_leads && ctl_is(answer, "primary", site));
+        if (ready && !or_leads && json_look_bool(json_look(answer, "replication"), "commits_wait")) {
+            obstacle = "the primary has no standby in sync yet";
+            ready = false;
+        }
         if (!ready && !ctl->json && strcmp(said, obstacle) != 0) {
             ctl_print(ctl, "waits until %s is ready: %s\n", site, obstacle);
             (void)fflush(ctl->out);
@@ -374,7 +378,8 @@ static int move(const struct ctl *ctl, const char *from, const char *to)
     if (await_ready(ctl, from, false, WHOLE_MS) == CTL_OK)
         ctl_print(ctl, "%s is a standby, and could take over\n", from);
     else
-        ctl_print(ctl, "the service has moved, and %s is not a standby yet: see docs/rejoin.md\n", from);
+        ctl_print(ctl, "the service has moved, and %s cannot take over yet: see coordctl status, and docs/rejoin.md\n",
+                  from);
     return CTL_OK;
 }
 

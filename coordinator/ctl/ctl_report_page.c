@@ -85,6 +85,9 @@ static void say_closed(struct ctl_page *page, const struct json_t *record)
         ctl_page_text(page, "For how long clients could not write is not known.");
     else if (closed_ms < 0)
         ctl_page_text(page, "Clients could not write from about %s UTC on; no write was seen since.", from.text);
+    else if (json_look_bool(json_look(record, "objective"), "needs_rejoin"))
+        ctl_page_text(page, "Clients could not write for more than %s, from %s UTC on.", ctl_span(closed_ms).text,
+                      from.text);
     else
         ctl_page_text(page, "Clients could not write for about %s, from %s to %s UTC.", ctl_span(closed_ms).text,
                       from.text, ctl_utc(since_ms + closed_ms, false).text);

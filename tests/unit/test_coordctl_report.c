@@ -268,6 +268,13 @@ TEST(only_the_last_teardown_says_what_is_left_behind)
     assert_null(strstr(out, "what step first"));
 }
 
+TEST(the_clients_of_a_sync_service_have_waited_longer_than_was_measured)
+{
+    make_page("{\"closed_since_ms\":1,\"closed_ms\":230,\"objective\":{\"needs_rejoin\":true},\"operation\":{\"past_no_"
+              "return\":true}}");
+    assert_says(out, "Clients could not write for more than 0.23 s");
+}
+
 TEST(what_was_seen_lost_need_not_be_all)
 {
     make_page("{\"lost_bytes\":1024,\"operation\":{\"past_no_return\":true,\"from\":\"a\",\"to\":\"b\"}}");
