@@ -6,14 +6,14 @@
 
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
+#include "replication/walreceiver.h"
 #include "storage/fd.h"
 
 #include "guard_state.h"
 
 #define HELD_FILE "lease_guard.held"
 
-/* Such a server replays the WAL of another, which does count. Its directory may be a copy that has brought the file along. */
-static bool starts_as_copy(void)
+static bool starts_in_archive_recovery(void)
 {
     return access(STANDBY_SIGNAL_FILE, F_OK) == 0 || access(RECOVERY_SIGNAL_FILE, F_OK) == 0;
 }
@@ -33,15 +33,16 @@ static uint64 read_file(void)
     return end != NULL && *end == '\n' ? lsn : 0;
 }
 
+/* standby.signal does not void the file: one start without lease_guard makes a standby of any primary, and it replays only its own WAL. */
 void guard_held_read(void)
 {
-    bool may_grow = guard->opened || guard->rules.clone || starts_as_copy();
+    bool needs_lease = !guard->opened && !guard->rules.clone;
 
-    if (may_grow || access(BACKUP_LABEL_FILE, F_OK) == 0)
+    if (!needs_lease || access(BACKUP_LABEL_FILE, F_OK) == 0)
         guard_held_forget();
     else
         guard->held_lsn = read_file();
-    guard->held_due = !may_grow && guard->held_lsn == 0;
+    guard->held_due = needs_lease && guard->held_lsn == 0 && !starts_in_archive_recovery();
     if (guard->held_lsn != 0)
         ereport(LOG,
                 (errmsg("lease_guard: this server has had no lease since %X/%X, so its later WAL does not count",
@@ -61,9 +62,21 @@ static void write_file(uint64 lsn)
         (void)fsync_fname_ext(".", true, false, LOG);
 }
 
-void guard_held_write(void)
+static bool has_streamed(void)
+{
+    XLogRecPtr senders_end;
+
+    SpinLockAcquire(&WalRcv->mutex);
+    senders_end = WalRcv->latestWalEnd;
+    SpinLockRelease(&WalRcv->mutex);
+    return !XLogRecPtrIsInvalid(senders_end);
+}
+
+void guard_held_follow(void)
 {
     LWLockAcquire(guard->lock, LW_EXCLUSIVE);
+    if (guard->held_lsn != 0 && has_streamed())
+        guard_held_forget();
     if (guard->held_due && !RecoveryInProgress()) {
         guard->held_due = false;
         write_file(Max(GetXLogReplayRecPtr(NULL), guard->found_lsn));

@@ -7,8 +7,8 @@
 
 /* At the start of an instance, after the seal was lifted: sets guard->held_lsn from the file. */
 extern void guard_held_read(void);
-/* Writes the file if it is due, at most once in an instance. A failure is logged. */
-extern void guard_held_write(void);
+/* Writes the file if it is due, at most once in an instance, and removes it once the server has streamed from another. A failure is logged. */
+extern void guard_held_follow(void);
 /* Before the first commit may pass. The caller holds the guard's lock. */
 extern void guard_held_forget(void);
 

@@ -128,7 +128,8 @@ static void on_authenticated(Port *port, int status)
 {
     if (next_authentication)
         next_authentication(port, status);
-    if (status == STATUS_OK && am_walsender && !RecoveryInProgress() && !await_first_lease())
+    if (status == STATUS_OK && am_walsender && (!RecoveryInProgress() || guard_status_read().held_lsn != 0) &&
+        !await_first_lease())
         ereport(FATAL, (errcode(ERRCODE_CANNOT_CONNECT_NOW),
                         errmsg("lease_guard: this server has had no lease since it started, so nobody may follow it"),
                         errhint("It may be an older copy, which would ruin its standbys. coordd gives it a lease, or "

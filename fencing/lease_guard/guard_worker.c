@@ -300,7 +300,7 @@ void guard_worker_main(Datum arg)
     while (!stop_requested) {
         restore_socket_file(&w);
         turn(&w);
-        guard_held_write();
+        guard_held_follow();
     }
     proc_exit(1); /* not 0: that would mean "never start me again" */
 }

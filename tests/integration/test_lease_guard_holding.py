@@ -70,15 +70,27 @@ class HoldingTest(unittest.TestCase):
         server.sql("VACUUM FREEZE")
         server.sql("CHECKPOINT")
 
-    def test_a_server_that_has_become_a_standby_counts_all_that_it_replays(self):
+    def test_nor_does_a_start_as_a_standby(self):
         server = self.server()
         before = self.holds(server)
         self.write_while_closed(server)
         server.stop("immediate")
         os.utime(os.path.join(server.data, "standby.signal"))
         server.start()
-        self.assertGreater(self.holds(server), before)
-        self.assertNotIn("lease_guard.held", os.listdir(server.data))
+        self.assertEqual(self.holds(server), before)
+        with self.assertRaisesRegex(psycopg2.OperationalError, "so nobody may follow it"):
+            psycopg2.connect(server.dsn(replication="true"))
+
+    def test_a_standby_counts_all_once_it_streams(self):
+        primary = self.server()
+        primary.must_open()
+        standby = self.server(copy_of=primary)
+        held = os.path.join(standby.data, "lease_guard.held")
+        with open(held, "w", encoding="ascii") as file:
+            file.write("8\n")
+        standby.restart()
+        wait_until(lambda: self.holds(standby) > 8, "its own position")
+        self.assertFalse(os.path.exists(held))
 
     @staticmethod
     def write_to_the_border_of_a_page(server):
