@@ -354,7 +354,7 @@ TEST(a_role_that_cannot_see_the_receiver_severs_nothing)
 
 static const char *flaw_with_slot(const struct pg_server *s, const char *slot)
 {
-    char sql[4000];
+    char sql[5000];
 
     (void)snprintf(sql, sizeof sql, "DEALLOCATE ALL; SET ROLE coord_local; PREPARE flaw AS %s; EXECUTE flaw('%s')",
                    promote_flaw_sql, slot);
@@ -375,7 +375,7 @@ TEST(a_standby_that_could_not_become_the_partner_is_found)
 /* These servers have no lease_guard, so the test can set what it would show. */
 TEST(a_change_of_logins_that_a_failover_would_load_is_found)
 {
-    char sql[4000];
+    char sql[5000];
 
     (void)snprintf(
         sql, sizeof sql,
@@ -426,7 +426,7 @@ TEST(a_restore_command_that_would_spoil_a_promotion_is_found)
 /* The standby answers as if it were of another version, and synchronized slots. A function of the same name comes first in the search path. */
 static const char *flaw_with_slot_sync(const char *version, const char *sync)
 {
-    char sql[4000];
+    char sql[5000];
 
     (void)snprintf(
         sql, sizeof sql,
