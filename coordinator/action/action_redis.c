@@ -16,6 +16,7 @@ enum redis_command {
     REDIS_NOT_EMPTY,
     REDIS_CAUGHT_UP,
     REDIS_LEADS,
+    REDIS_LINKED,
     REDIS_FOLLOWS,
     REDIS_SELECT,
     REDIS_HAS_COPY,
@@ -36,9 +37,8 @@ static const char *const commands[] = { "promote", "ping", "flush", "follow", NU
 #define EMPTY "has no copy" /* a replica that has loaded its own dump has one */
 #define NOT_EMPTY FAIL_IF(NEVER_LINKED " and not " INFO_HAS(":keys="), EMPTY)
 #define LEADS FAIL_IF(INFO_HAS("role:slave"), "Redis is a replica here, and takes no writes")
-#define FOLLOWS                                                                                                        \
-    FAIL_IF(INFO_HAS("role:master") " or " INFO_HAS("link_status:down"),                                               \
-            "Redis follows no other, so a move would bring old data")
+#define LINKED FAIL_IF(INFO_HAS("link_status:down"), "Redis does not reach its primary")
+#define FOLLOWS FAIL_IF(INFO_HAS("role:master"), "Redis follows no other, so a move would bring old data")
 _Static_assert(sizeof NO_CLUSTER HAS_COPY <= ALLOWED_WORD_MAX_BYTES, "the longest script is not cut");
 #define CAUGHT_UP                                                                                                      \
     "return redis.call('INFO', 'replication'):find('master_link_status:up') or "                                       \
@@ -58,6 +58,7 @@ static const struct {
     [REDIS_FOLLOW] = { "REPLICAOF HOST PORT", { "REPLICAOF" }, REDIS_CAUGHT_UP },
     [REDIS_NOT_EMPTY] = { "INFO", .words = { "EVAL", NOT_EMPTY, "0" } },
     [REDIS_LEADS] = { "INFO", { "EVAL", LEADS, "0" }, REDIS_HAS_COPY },
+    [REDIS_LINKED] = { "INFO", { "EVAL", LINKED, "0" }, REDIS_FOLLOWS },
     [REDIS_FOLLOWS] = { "INFO", { "EVAL", FOLLOWS, "0" }, REDIS_HAS_COPY },
     [REDIS_CAUGHT_UP] = { "master_link_status:up", .words = { "EVAL", CAUGHT_UP, "0" } },
     [REDIS_SELECT] = { "SELECT", { "EVAL", NO_CLUSTER "return redis.call('SELECT', ARGV[1])", "0" }, REDIS_MAY_FLUSH },
@@ -184,8 +185,9 @@ static void on_ended(struct attempt *a, const struct error *err)
     struct redis_keys *keys = a->with; /* the attempt's own copy */
 
     if (keys->command == REDIS_NOT_EMPTY && err != NULL && strstr(err->text, EMPTY) != NULL) {
-        step_end_failed(a, "Redis is empty, and has not reached its primary since its start: mend that link, or "
-                           "promote it by hand and lose the data");
+        step_end_failed(a,
+                        "Redis is empty, and has not reached its primary: mend that link; to go on without the data, "
+                        "first skip this step, then promote it");
     } else if (keys->command == REDIS_NOT_EMPTY) { /* also after another error: a stale replica may refuse scripts */
         keys->command = REDIS_PROMOTE;
         ask(a);
@@ -227,12 +229,20 @@ static void begin(struct attempt *a)
     ask(a);
 }
 
+/* A restart takes Redis back to the role in its file. A drill does not ask for the link: its score must not stop the failover because the primary's Redis has died. */
+static enum redis_command check_of_role(const struct attempt *a)
+{
+    if (text_equal(a->site_name, a->primary_name))
+        return REDIS_LEADS;
+    return a->step == STEP_CHECK_STEP ? REDIS_FOLLOWS : REDIS_LINKED;
+}
+
 static void check(struct attempt *a)
 {
     struct redis_keys *keys = a->with; /* the attempt's own copy */
 
-    if (keys->command == REDIS_PROMOTE && a->settled) /* a restart takes Redis back to the role in its file */
-        keys->command = text_equal(a->site_name, a->primary_name) ? REDIS_LEADS : REDIS_FOLLOWS;
+    if (keys->command == REDIS_PROMOTE && a->settled)
+        keys->command = check_of_role(a);
     else if (keys->command != REDIS_PING)
         keys->command = keys->command == REDIS_FLUSH ? REDIS_SELECT : REDIS_HAS_COPY;
     ask(a);

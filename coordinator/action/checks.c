@@ -22,6 +22,7 @@ struct checked {
     uint64_t config_version;
     epoch_t epoch;
     int64_t ended_us;
+    bool settled;                                     /* else some checks have left things out */
     bool of_receiver;                                 /* `why` is about a receiver, not a step */
     bool beyond_drill;                                /* a drill would not find `why` by itself */
     char why[NAME_MAX_BYTES + PHRASE_MAX_BYTES + 24]; /* "": nothing is known to be wrong */
@@ -47,6 +48,7 @@ static bool is_due(const struct checks *c, const struct service *svc, service_id
                                                                      : REST_MS;
 
     return last->config_version != svc->config_version || last->epoch != svc->lease.epoch ||
+           (!last->settled && stand_down_settled(svc, c->config.own(c->config.ctx))) ||
            clock_now_us() - last->ended_us >= rest_ms * 1000;
 }
 
@@ -174,7 +176,7 @@ static void begin_service(struct checks *c, const struct state *s, service_id se
     text_set(a->primary_name, sizeof a->primary_name, "%s", state_site_name(s, svc->primary));
     a->site = c->config.own(c->config.ctx);
     text_set(a->site_name, sizeof a->site_name, "%s", state_site_name(s, a->site));
-    a->settled = stand_down_settled(svc, a->site);
+    a->settled = c->services[service].settled = stand_down_settled(svc, a->site);
     begin_step(c, 0);
 }
 

@@ -50,7 +50,7 @@ static void start(struct exec *exec, struct runner *runner, char **argv, const s
     text(a->site_name, sizeof a->site_name, argv[3]);
     text(a->primary_name, sizeof a->primary_name, getenv("PRIMARY_SECRET") != NULL ? "site-a" : argv[3]);
     if (getenv("CHECK_WITH_PRIMARY") != NULL) { /* the step is only checked, while that site is the primary */
-        a->step = STEP_CHECK_STEP;
+        a->step = getenv("RUN_ACTION_CHECK") != NULL ? STEP_TAKEOVER : STEP_CHECK_STEP;
         a->settled = true;
         text(a->primary_name, sizeof a->primary_name, getenv("CHECK_WITH_PRIMARY"));
     }

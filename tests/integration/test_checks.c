@@ -14,11 +14,14 @@ static char lacks[1000];
 bool __wrap_exec_change_spreads(const struct exec *exec, service_id service);
 void __wrap_exec_check(struct exec *exec, struct attempt *a);
 
-/* Every step's check fails, and says where it believes to be. */
+/* Every step's check fails, and says where it believes to be. That of the step "role" passes until the service has settled. */
 void __wrap_exec_check(struct exec *exec, struct attempt *a)
 {
     (void)exec;
-    step_end_failed(a, "at %s, away from %s", a->site_name, a->primary_name);
+    if (text_equal(a->name, "role") && !a->settled)
+        step_end_ok(a, "not asked");
+    else
+        step_end_failed(a, "at %s, away from %s", a->site_name, a->primary_name);
 }
 
 bool __wrap_exec_change_spreads(const struct exec *exec, service_id service)
@@ -112,6 +115,20 @@ TEST(the_check_of_a_step_knows_its_own_site_and_that_of_the_primary)
     svc->config.site_count = svc->config.takeover_count = 1;
     svc->config.takeover[0] = (struct takeover_step){ .name = "verify", .action = "http" };
     await_lack("app: check of step verify: at site-a, away from site-b");
+}
+
+TEST(a_check_that_was_made_during_a_move_is_repeated_after_it)
+{
+    struct service *svc = add_service("app", RECEIVER_PLAIN);
+
+    svc->config.site_count = svc->config.takeover_count = 1;
+    svc->config.takeover[0] = (struct takeover_step){ .name = "role", .action = "http" };
+    svc->lease.state = LEASE_LIVE;
+    svc->operation = (struct operation){ .id = 1, .kind = OPERATION_SWITCHOVER, .state = OPERATION_PROMOTED };
+    while (chat.connection_count == 0) /* the receiver comes after the step */
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    svc->operation.state = OPERATION_DONE;
+    await_lack("app: check of step role");
 }
 
 TEST(an_outage_does_not_clear_what_is_wrong_with_a_receiver)

@@ -92,7 +92,9 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
             self.assertTrue(self.do("promote", self.url(self.replica))[0])
             self.assertIn("follows no other", self.do("promote", self.url(self.primary))[1])
             self.servers[0].kill()
-            self.wait(lambda: "follows no other" in self.do("promote", self.url(self.replica))[1])
+            with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
+                self.wait(lambda: "does not reach its primary" in self.do("promote", self.url(self.replica))[1])
+            self.assertTrue(self.do("promote", self.url(self.replica))[0])  # in a drill, whose score may stop a failover
 
     def follow(self, port: int) -> tuple[bool, str]:
         secret = Path(self.directory.name) / "primary"
