@@ -615,6 +615,9 @@ rewind_keeping_wal() {
         [[ ! -e $begun/wal/.status/${file##*/}.done || ! -e $written/pg_wal/${file##*/} || -e $written/pg_wal/archive_status/${file##*/}.ready ]] ||
             touch "$written/pg_wal/archive_status/${file##*/}.done"
     done
+    # Nor may the old timeline's segment at the fork be archived: the archive may have this server's version, and this is now the new primary's.
+    file=$(printf %08X "${parts[0]%% *}")$fork
+    [[ ! -e $written/pg_wal/$file ]] || touch "$written/pg_wal/archive_status/$file.done"
     sync "$written/pg_wal/"{,archive_status}
     rm -r "$begun/wal"
 }

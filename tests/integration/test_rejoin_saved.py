@@ -206,6 +206,8 @@ class SavedTest(Pair):
         self.assertIn(f"WAL that it had not archived is in {self.old.data}.lost/unarchived", done.stdout)
         run("pg_waldump", "-n", "1", f"{self.old.data}.lost/unarchived/{names[0]}")
         self.assertEqual(sorted(os.listdir(f"{self.old.data}.lost/unarchived")), names)  # the new primary archives the next one
+        fork = max(name for name in os.listdir(f"{self.old.data}/pg_wal") if len(name) == 24 and name.startswith("00000001"))
+        self.assertIn(f"{fork}.done", os.listdir(f"{self.old.data}/pg_wal/archive_status"))
 
     def test_what_it_writes_after_a_try_is_saved_too(self):
         self.part()
