@@ -74,7 +74,8 @@ bool api_judge_server(const struct state *s, const struct service *svc, struct a
                 svc->config.name);
     if (obstacle == OBSTACLE_LACKS || obstacle == OBSTACLE_DATABASE)
         text_add(out->way_out, sizeof out->way_out,
-                 "; or, to keep the server that runs there: coordctl pause %s, wait until its lease is live, coordctl "
+                 "; or, to keep the server that runs there (if it archives WAL, first read docs/runbook.md): "
+                 "coordctl pause %s, wait until its lease is live, coordctl "
                  "resume %s",
                  svc->config.name, svc->config.name);
     return true;
