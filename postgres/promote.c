@@ -66,7 +66,8 @@ const char *const promote_flaw_sql =
     "  WHERE current_setting('sync_replication_slots', true) = 'on'"
     "  AND current_setting('server_version_num')::int <@ '{[170000,170010),[180000,180004)}'::int4multirange),"
     /* Its own archive_command stands for the primary's (record 84). */
-    " (SELECT 'an old copy could spoil its WAL; begin each archive_command with test ! -e lease_guard.held &&'"
+    " (SELECT 'an old copy could spoil its WAL; begin each archive_command with "
+    "test ! -e lease_guard.held || exit 1;'"
     "  WHERE current_setting('restore_command') <> ''"
     "  AND current_setting('archive_command') !~ '^$|^.disabled.$|lease_guard.held'),"
     " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"

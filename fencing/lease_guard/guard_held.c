@@ -6,6 +6,7 @@
 
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
+#include "postmaster/pgarch.h"
 #include "replication/walreceiver.h"
 #include "storage/fd.h"
 
@@ -13,12 +14,7 @@
 
 #define HELD_FILE "lease_guard.held"
 
-static bool starts_in_archive_recovery(void)
-{
-    return access(STANDBY_SIGNAL_FILE, F_OK) == 0 || access(RECOVERY_SIGNAL_FILE, F_OK) == 0;
-}
-
-/* 0 if there is no file, or if its write was cut off. */
+/* 0 if there is no file, or no whole position in it. */
 static uint64 read_file(void)
 {
     FILE *file = AllocateFile(HELD_FILE, "r");
@@ -33,33 +29,35 @@ static uint64 read_file(void)
     return end != NULL && *end == '\n' ? lsn : 0;
 }
 
-/* standby.signal does not void the file: one start without lease_guard makes a standby of any primary, and it replays only its own WAL. */
-void guard_held_read(void)
+static bool write_file(uint64 lsn)
+{
+    FILE *file = AllocateFile(HELD_FILE, "w");
+    bool written = file != NULL && (lsn == 0 || fprintf(file, UINT64_FORMAT "\n", lsn) > 0);
+
+    if (file != NULL && FreeFile(file) == 0 && written)
+        return true;
+    ereport(LOG, (errcode_for_file_access(), errmsg("lease_guard: cannot write \"%s\": %m", HELD_FILE)));
+    return false;
+}
+
+/* standby.signal does not void a position: one start without lease_guard makes a standby of any primary, and it replays only its own WAL. */
+void guard_held_start(void)
 {
     bool needs_lease = !guard->opened && !guard->rules.clone;
 
-    if (!needs_lease || access(BACKUP_LABEL_FILE, F_OK) == 0)
-        guard_held_forget();
-    else
-        guard->held_lsn = read_file();
-    guard->held_due = needs_lease && guard->held_lsn == 0 && !starts_in_archive_recovery();
-    if (guard->held_lsn != 0)
+    guard->held_lsn = needs_lease && access(BACKUP_LABEL_FILE, F_OK) != 0 ? read_file() : 0;
+    if (guard->held_lsn != 0) {
         ereport(LOG,
                 (errmsg("lease_guard: this server has had no lease since %X/%X, so its later WAL does not count",
                         LSN_FORMAT_ARGS(guard->held_lsn)),
                  errhint("Only if you have since copied newer data over this directory: remove \"%s\" and restart.",
                          HELD_FILE)));
-}
-
-static void write_file(uint64 lsn)
-{
-    FILE *file = AllocateFile(HELD_FILE, "w");
-    bool written = file != NULL && fprintf(file, UINT64_FORMAT "\n", lsn) > 0;
-
-    if (file == NULL || FreeFile(file) != 0 || !written)
-        ereport(LOG, (errcode_for_file_access(), errmsg("lease_guard: cannot write \"%s\": %m", HELD_FILE)));
-    else if (fsync_fname_ext(HELD_FILE, false, false, LOG) == 0)
-        (void)fsync_fname_ext(".", true, false, LOG);
+    } else if (needs_lease && access(STANDBY_SIGNAL_FILE, F_OK) != 0) {
+        guard->held_due = true;
+        (void)write_file(0); /* before the archiver starts */
+    } else {
+        guard_held_forget();
+    }
 }
 
 static bool has_streamed(void)
@@ -79,7 +77,9 @@ void guard_held_follow(void)
         guard_held_forget();
     if (guard->held_due && !RecoveryInProgress()) {
         guard->held_due = false;
-        write_file(Max(GetXLogReplayRecPtr(NULL), guard->found_lsn));
+        if (write_file(Max(GetXLogReplayRecPtr(NULL), guard->found_lsn)) &&
+            fsync_fname_ext(HELD_FILE, false, false, LOG) == 0)
+            (void)fsync_fname_ext(".", true, false, LOG);
     }
     LWLockRelease(guard->lock);
 }
@@ -89,6 +89,6 @@ void guard_held_forget(void)
 {
     guard->held_due = false;
     guard->held_lsn = 0;
-    if (access(HELD_FILE, F_OK) == 0)
-        (void)durable_unlink(HELD_FILE, LOG);
+    if (access(HELD_FILE, F_OK) == 0 && durable_unlink(HELD_FILE, LOG) == 0)
+        PgArchWakeup(); /* after three failures it rests for a minute */
 }

@@ -73,7 +73,7 @@ static void on_shmem_startup(void)
                                                        .found_lsn = guard_holding_found() });
         guard_timeline_undo_promotion();
         guard_seal_lift();
-        guard_held_read();
+        guard_held_start();
         guard_timeline_release();
     }
     guard_clients_init();

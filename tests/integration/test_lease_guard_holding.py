@@ -66,7 +66,7 @@ class HoldingTest(unittest.TestCase):
 
     @staticmethod
     def write_while_closed(server):
-        wait_until(lambda: os.path.exists(os.path.join(server.data, "lease_guard.held")), "it has noted what it holds")
+        wait_until(lambda: os.path.getsize(os.path.join(server.data, "lease_guard.held")), "it has noted what it holds")
         server.sql("VACUUM FREEZE")
         server.sql("CHECKPOINT")
 
@@ -80,6 +80,16 @@ class HoldingTest(unittest.TestCase):
         self.assertEqual(self.holds(server), before)
         with self.assertRaisesRegex(psycopg2.OperationalError, "so nobody may follow it"):
             psycopg2.connect(server.dsn(replication="true"))
+
+    def test_a_restored_server_archives_its_timeline_only_under_a_lease(self):
+        server = self.server(settings={"archive_mode": "on", "archive_command": "'test ! -e lease_guard.held'", "restore_command": "false"})
+        server.must_open()
+        server.stop("immediate")
+        os.rename(os.path.join(server.data, "standby.signal"), os.path.join(server.data, "recovery.signal"))
+        server.start()
+        wait_until(lambda: server.sql("SELECT last_failed_wal FROM pg_stat_archiver") == [("00000002.history",)], "the archiver is held back")
+        server.must_open(2)
+        wait_until(lambda: server.sql("SELECT archived_count FROM pg_stat_archiver")[0][0], "it goes on")
 
     def test_a_standby_counts_all_once_it_streams(self):
         primary = self.server()
