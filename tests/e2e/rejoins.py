@@ -63,7 +63,7 @@ def a_rejoin_that_a_person_has_completed_is_cleaned_up(stage: Stage) -> None:
     lab.node("site-a").await_log("event=rejoin_failed", logged, 60)
     settings.write_text(settings.read_text(encoding="utf-8").replace("max_connections = 15\n", ""), encoding="utf-8")
     stage.expect(left.exists(), "the rejoin has left its directory")
-    old.start()
+    old.start_without_waiting()  # coordd starts it too, and may be faster
     lab.until(lambda: not left.exists(), 120, "that directory is removed, at the next try")
     await_whole(stage)
 

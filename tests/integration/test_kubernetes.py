@@ -87,7 +87,7 @@ class Kubernetes(unittest.TestCase):
         with self.assertRaises(subprocess.TimeoutExpired):
             process.wait(1)
         self.cluster.start = True
-        self.assertRegex(process.communicate(timeout=60)[0], "^2 workloads ready after ")
+        self.assertRegex(process.communicate(timeout=60)[0], r"^2 workloads ready after \d+ ms$")
         self.assertEqual([self.cluster.get("other", "deployments", name)["spec"]["replicas"] for name in ("api", "worker")], [3, 3])
 
     def test_a_workload_that_another_has_scaled_back_to_nothing_is_not_ready(self) -> None:
