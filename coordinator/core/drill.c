@@ -248,7 +248,7 @@ bool drill_ends(const struct state *s, service_id service, int64_t now_ms, struc
         return give_up(d, phrase_of(PHRASE_NONE_PROMOTED, ""), out);
     if (!service_enforced(svc))
         return give_up(d, phrase_of(PHRASE_PAUSED_MEANWHILE, ""), out);
-    if (overdue_ms < 0 && target_is_unjudged(s, svc)) /* so far that costs the clients nothing */
+    if (overdue_ms < 0 && target_is_unjudged(s, svc)) /* the clients would have waited this long anyway */
         return false;
     return d->operation == 0 && loss_refused(s, service, d->away, now_ms, &why) && give_up(d, why, out);
 }
