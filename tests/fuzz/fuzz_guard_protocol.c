@@ -8,6 +8,7 @@
 
 #include "guard_clients.h"
 #include "guard_clock.h"
+#include "guard_held.h"
 #include "guard_holding.h"
 #include "guard_partner.h"
 #include "guard_protocol.h"
@@ -45,6 +46,8 @@ bool guard_seal_follow(void)
     guard_publish();
     return guard->rules.sealed;
 }
+
+void guard_held_forget(void) {}
 
 bool guard_seal_keep(void)
 {
