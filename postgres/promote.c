@@ -69,7 +69,7 @@ const char *const promote_flaw_sql =
     " (SELECT 'an old copy could spoil its WAL; begin each archive_command with "
     "test ! -e lease_guard.held || exit 1;'"
     "  WHERE current_setting('restore_command') <> ''"
-    "  AND current_setting('archive_command') !~ '^$|^.disabled.$|lease_guard.held'),"
+    "  AND current_setting('archive_command') !~ '^$|^.disabled.$|lease_guard.held *[|]{2} *exit [1-9]'),"
     " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
     "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1))"
     " WHERE pg_is_in_recovery()";

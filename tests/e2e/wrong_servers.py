@@ -277,8 +277,9 @@ def a_refused_copy_does_not_reach_the_standby_through_the_archive(stage: Stage) 
     lab, primary, standby = stage.lab, stage.lab.server("site-a"), stage.lab.server("site-b")
     archive = lab.make_directory("archive")
     command = f"test ! -f {archive}/%f && cp %p {archive}/new && mv {archive}/new {archive}/%f"
+    weak = f"test ! -e lease_guard.held && test -f {archive}/%f || ({command})"  # the shell runs the last part all the same
     for server in (standby, primary):
-        for setting in ("archive_mode = on", f"archive_command = '{command}'", f"restore_command = 'cp {archive}/%f %p'"):
+        for setting in ("archive_mode = on", f"archive_command = '{weak}'", f"restore_command = 'cp {archive}/%f %p'"):
             server.execute(f"ALTER SYSTEM SET {setting}")
         server.stop()
         server.start()
