@@ -273,6 +273,9 @@ TEST(the_clients_of_a_sync_service_have_waited_longer_than_was_measured)
     make_page("{\"closed_since_ms\":1,\"closed_ms\":230,\"objective\":{\"needs_rejoin\":true},\"operation\":{\"past_no_"
               "return\":true}}");
     assert_says(out, "Clients could not write for more than 0.23 s");
+    make_page("{\"drill\":{\"mode\":\"switchover\"},\"objective\":{\"needs_rejoin\":true},"
+              "\"moves\":[{\"closed_ms\":230,\"operation\":{\"new_epoch\":2,\"to\":\"b\"}}]}");
+    assert_says(out, "for more than 0.23 s on the way to b");
 }
 
 TEST(what_was_seen_lost_need_not_be_all)

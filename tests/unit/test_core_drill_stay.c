@@ -66,6 +66,9 @@ static void outlast_a_restart(struct core *k, enum drill_mode mode)
 TEST_ON(an_isolated_drill_outlasts_a_restart_of_the_targets_node, struct core *k)
 {
     outlast_a_restart(k, DRILL_ISOLATED);
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_UNKNOWN, ROLE_UNKNOWN, 0), k);
+    fail_beside_a_live_lease(k, A); /* the service needs its standby now */
+    assert_true(drill_ends(&k->state, APP, k->now_ms, &next));
 }
 
 TEST_ON(so_does_a_simulated_loss_until_its_failover_is_due, struct core *k)

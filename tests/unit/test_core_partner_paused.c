@@ -25,14 +25,19 @@ TEST_ON(the_other_standbys_are_free_only_when_the_primary_renews, struct core *k
     assert_false(partner_forbids(core_app(k), C));
 }
 
+static void sever_after_a_pause(struct core *k, uint64_t b_lsn, uint64_t c_lsn)
+{
+    pause_and_resume(k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_step(k, STEP_FENCE, A), k);
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, b_lsn), k);
+    assert_accepted(core_assign(k, STEP_SEVER, C) && core_severed(k, C, 1, c_lsn), k);
+}
+
 TEST_ON(a_standby_that_is_ahead_of_the_last_partner_is_not_passed_over, struct core *k)
 {
     struct phrase why;
 
-    pause_and_resume(k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_step(k, STEP_FENCE, A), k);
-    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, 0x9000), k);
-    assert_accepted(core_assign(k, STEP_SEVER, C) && core_severed(k, C, 1, 0x9100), k);
+    sever_after_a_pause(k, 0x9000, 0x9100);
     assert_int_equal(promotion_candidate(&k->state, core_operation(k), &why), SITE_NONE);
     assert_says(phrase_say(why).text, "site-c");
 }
@@ -41,10 +46,7 @@ TEST_ON(one_that_is_behind_does_not_take_its_place, struct core *k)
 {
     struct phrase why;
 
-    pause_and_resume(k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_step(k, STEP_FENCE, A), k);
-    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, 0x9100), k);
-    assert_accepted(core_assign(k, STEP_SEVER, C) && core_severed(k, C, 1, 0x9000), k);
+    sever_after_a_pause(k, 0x9100, 0x9000);
     core_operation(k)->kind = OPERATION_FAILOVER; /* which may change its target */
     assert_int_equal(promotion_candidate(&k->state, core_operation(k), &why), B);
     assert_accepted(core_heard(k, NODE_B, false) && core_pass_in_log(k, 60000), k);
