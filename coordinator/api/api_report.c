@@ -91,8 +91,8 @@ static int64_t lost_bytes(const struct operation *op)
     const struct step_run *sever = operation_candidate(op, op->to);
     bool known = false;
     uint64_t bytes = sever != NULL && op->new_epoch != 0 && !op->synchronous ? promotion_lacks(op, sever, &known) : 0;
-    bool was_standby =
-        sever != NULL && sever->position.replayed_lsn != 0; /* an old primary has written its WAL itself */
+    /* An old primary has written its WAL itself. */
+    bool was_standby = sever != NULL && sever->position.replayed_lsn != 0;
     uint64_t unreplayed = was_standby ? unreplayed_bytes(op, sever->position.lsn) : 0;
 
     return known || op->synchronous ? (int64_t)(bytes + unreplayed) : -1;

@@ -80,8 +80,8 @@ struct position {
     bool known;
     uint32_t timeline;
     uint64_t lsn;
-    uint64_t
-        replayed_lsn;   /* the end of a record; `lsn` may lie inside a record that never arrives whole. 0: no standby */
+    /* The end of a record; `lsn` may lie inside a record that never arrives whole. 0: the server is no standby. */
+    uint64_t replayed_lsn;
     bool gap_known;     /* the observer had seen the primary's position before */
     uint64_t gap_bytes; /* WAL that the primary was last seen to have and this standby lacks */
 };
