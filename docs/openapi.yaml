@@ -840,7 +840,7 @@ components:
           items:
             type: object
             properties:
-              step: { type: string, description: "catch_up, prepare, fence, receive, sever, promote, checkpoint, canary, reconnect; or a step's name in the services file" }
+              step: { type: string, description: "check_site, catch_up, prepare, fence, receive, sever, promote, checkpoint, canary, reconnect; or a step's name in the services file" }
               site: { type: string }
               state: { type: string, enum: [ pending, assigned, done, skipped ], description: "pending with attempt > 0: the last attempt failed, it will be tried again" }
               node: { type: [ string, "null" ] }

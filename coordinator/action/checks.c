@@ -7,19 +7,20 @@
 #include "action/message.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "core/plan.h"
 #include "core/stand_down.h"
 #include "io/clock.h"
 #include "io/log.h"
 #include "node/runner.h"
 
 #define TURN_MS 1000
-#define CHECK_MS 15000
 #define SPREADING_MS 5000 /* while a change is on its way to the provider's servers */
 #define AGAIN_MS 30000    /* while a check fails, so that a repair shows soon */
 #define REST_MS 600000
 
 struct checked {
     uint64_t config_version;
+    uint64_t passed_version; /* of the configuration, if all steps passed in the last round; else 0 */
     epoch_t epoch;
     int64_t ended_us;
     bool settled;                                     /* else some checks have left things out */
@@ -64,6 +65,8 @@ static void conclude(struct checks *c, const char *why)
     if (why != NULL)
         text_set(last->why, sizeof last->why, "check of %s %s: %s", last->of_receiver ? "receiver" : "step", a->name,
                  why);
+    if (why != NULL && !last->of_receiver)
+        last->passed_version = 0;
     last->beyond_drill =
         why != NULL && !last->of_receiver && action_named(a->config.takeover[a->takeover].action)->checks_beyond_drill;
     last->ended_us = clock_now_us();
@@ -118,7 +121,7 @@ static void open_attempt(struct checks *c, unsigned place, const char *name)
     text_set(a->name, sizeof a->name, "%s", name);
     a->takeover = (uint8_t)place;
     a->t0_us = clock_now_us();
-    a->deadline_ms = CHECK_MS;
+    a->deadline_ms = PLAN_CHECK_MS;
     a->ended = false;
     c->begun = true;
 }
@@ -140,6 +143,7 @@ static void begin_step(struct checks *c, unsigned place)
         exec_check(c->config.exec, a);
         return; /* on_ended continues */
     }
+    c->services[a->service].passed_version = c->services[a->service].config_version;
     if (c->config.state(c->config.ctx)->services[a->service].outage.lasts && a->config.notify_count > 0) {
         put_off_receivers(c);
         return;
@@ -151,7 +155,7 @@ static void begin_step(struct checks *c, unsigned place)
         if (a->config.takeover_count + i < place || !greets(c, &message.receiver))
             continue;
         open_attempt(c, a->config.takeover_count + i, message.receiver.to);
-        c->greeting = message_begin(c->config.http, c->config.allowed, &message, CHECK_MS, on_greeted, c, &err);
+        c->greeting = message_begin(c->config.http, c->config.allowed, &message, PLAN_CHECK_MS, on_greeted, c, &err);
         if (c->greeting == NULL)
             on_greeted(c, (struct message_result){ "", 0 }, &err);
         return; /* on_ended continues */
@@ -234,6 +238,11 @@ void checks_lack(const struct checks *c, bool only_beyond_drill, action_lack emi
             text_set(lack.what, sizeof lack.what, "%s", c->services[i].why);
             emit(ctx, &s->services[i].config, &lack);
         }
+}
+
+bool checks_pass(const struct checks *c, service_id service)
+{
+    return c->services[service].passed_version == c->config.state(c->config.ctx)->services[service].config_version;
 }
 
 struct checks *checks_create(const struct checks_config *config)

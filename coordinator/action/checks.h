@@ -1,5 +1,5 @@
 /* Finds out whether the takeover's steps would work at this node's site, and whether this node reaches the receivers of `notify`. It runs the `check` of each
- * action in turn, after a change of the service and every ten minutes. Nothing waits for it, and no decision rests on it. */
+ * action in turn, after a change of the service and every ten minutes. Nothing waits for it, and no failover depends on it. */
 #ifndef COORD_ACTION_CHECKS_H
 #define COORD_ACTION_CHECKS_H
 
@@ -21,6 +21,8 @@ struct checks_config { /* all borrowed until closed */
 struct checks *checks_create(const struct checks_config *config);
 /* Calls `emit` for each service whose last check failed. */
 void checks_lack(const struct checks *c, bool only_beyond_drill, action_lack emit, void *ctx);
+/* True if all steps of the service, as it is configured now, passed their last checks. */
+bool checks_pass(const struct checks *c, service_id service);
 /* `closed` fires once, later; `c` is gone then. */
 void checks_close(struct checks *c, void (*closed)(void *ctx), void *ctx);
 

@@ -18,7 +18,7 @@ static const struct step_method *const steps[STEP_COUNT] = {
     [STEP_PREPARE] = &step_prepare,       [STEP_RECEIVE] = &step_receive,
     [STEP_CHECK_HOST] = &step_check_host, [STEP_MAKE_CLONE] = &step_clone,
     [STEP_DROP_CLONE] = &step_clone,      [STEP_CHECK_BACKUP] = &step_check_backup,
-    [STEP_CATCH_UP] = &step_catch_up,
+    [STEP_CATCH_UP] = &step_catch_up,     [STEP_CHECK_SITE] = &step_check_site,
 };
 
 struct exec {
@@ -123,6 +123,7 @@ struct exec *exec_create(const struct step_env *env)
     struct exec *e = step_memory(sizeof *e);
 
     e->env = *env;
+    e->env.exec = e;
     e->env.line = &e->line;
     return e;
 }

@@ -17,6 +17,7 @@
 
 /* io/http_client.h is not included: its struct http_request clashes with that of io/http_server.h. */
 struct aws;
+struct exec;
 struct http_client;
 struct http_request;
 struct http_response;
@@ -49,6 +50,7 @@ struct step_env {
     struct http_client *http;
     struct aws *aws;
     struct step_line *line; /* set by exec_create() */
+    struct exec *exec;      /* likewise */
     struct child_config child;
     const struct allowed *allowed; /* what the node's file lists */
     const struct local_server *locals;
@@ -61,6 +63,7 @@ struct step_env {
     /* Writes what is wrong with this node and how to fix it; "": nothing is. */
     void (*host_finding)(void *ctx, const char *service, char *out, size_t capacity_bytes);
     const char *(*rejoin_flaw)(void *ctx, service_id service); /* rejoiner_flaw() of its local server */
+    bool (*checks_pass)(void *ctx, service_id service);        /* checks_pass() as of now */
     /* plan_switch_off_objection() as of now. */
     const char *(*switch_off_objection)(void *ctx, const struct attempt *a);
     /* switchover_target_ready() as of now. */

@@ -5,6 +5,7 @@
 #include "action/step.h"
 
 extern const struct step_method step_catch_up, step_prepare, step_receive, step_sever, step_fence, step_switch_off,
-    step_promote, step_checkpoint, step_canary, step_reconnect, step_clone, step_check_host, step_check_backup;
+    step_promote, step_checkpoint, step_canary, step_reconnect, step_clone, step_check_host, step_check_backup,
+    step_check_site;
 
 #endif

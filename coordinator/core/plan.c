@@ -69,9 +69,14 @@ static const struct plan_step steps[STEP_COUNT] = {
                          .what = PHRASE_WAIT_RECONNECT,
                          .way = PLAN_WAY_SKIP,
                          .by_hand = "start PostgreSQL there; or restore primary_conninfo by hand" },
+    [STEP_CHECK_SITE] = { .needs = BIT(STEP_TAKEOVER), /* the early ones: no others are there yet */
+                          .deadline_ms = (TAKEOVER_MAX + 1) * PLAN_CHECK_MS,
+                          .retry_ms = 5000,
+                          .what = PHRASE_WAIT_CHECK_SITE,
+                          .way = PLAN_WAY_ABORT_OR_SKIP },
     [STEP_CATCH_UP] = { .at_server = true,
-                        .needs = BIT(STEP_TAKEOVER), /* the early ones: no others are there yet */
-                        .deadline_ms = 600000,       /* writes go on meanwhile */
+                        .needs = BIT(STEP_TAKEOVER) | BIT(STEP_CHECK_SITE),
+                        .deadline_ms = 600000, /* writes go on meanwhile */
                         .retry_ms = 1000,
                         .what = PHRASE_WAIT_CATCH_UP,
                         .way = PLAN_WAY_ABORT },
@@ -147,6 +152,7 @@ uint32_t plan_retry_ms(const struct service_config *config, const struct step_ru
 
 void plan_prepare(struct operation *op)
 {
+    (void)operation_add_run(op, STEP_CHECK_SITE, op->to);
     (void)operation_add_run(op, STEP_CATCH_UP, op->to);
     (void)operation_add_run(op, STEP_PREPARE, op->from);
 }

@@ -5,8 +5,9 @@
 #include "core/command.h"
 
 #define PLAN_AGENT_CALL_MS 60000u /* for each of the three calls of a fence agent */
+#define PLAN_CHECK_MS 15000       /* for the check of one step or receiver */
 
-enum plan_way { PLAN_WAY_ABORT, PLAN_WAY_FENCED, PLAN_WAY_SKIP, PLAN_WAY_ELSEWHERE };
+enum plan_way { PLAN_WAY_ABORT, PLAN_WAY_FENCED, PLAN_WAY_SKIP, PLAN_WAY_ABORT_OR_SKIP, PLAN_WAY_ELSEWHERE };
 
 struct plan_step {
     uint32_t needs;        /* bit per step that must have ended before */
@@ -46,7 +47,7 @@ static inline bool plan_run_once(const struct service_config *config, const stru
     return run->step == STEP_TAKEOVER && service_config_step(config, run->takeover)->once;
 }
 
-/* Adds what a switchover does before writes are refused: prepare at the old site. */
+/* Adds what a switchover does before writes are refused: check_site and catch_up at the target, then prepare at the old site. */
 void plan_prepare(struct operation *op);
 /* Adds the runs that end the old epoch: fence at the old site, and sever at every other one; a switchover severs nobody, and its target receives. */
 void plan_begin(const struct state *s, struct operation *op);

@@ -49,6 +49,12 @@ static void way_out(const struct state *s, const struct operation *op, enum step
     case PLAN_WAY_SKIP:
         text_add(out->way_out, sizeof out->way_out, "coordctl skip %" PRIu64 " %s --reason \"WHY\"", op->id, name);
         return;
+    case PLAN_WAY_ABORT_OR_SKIP:
+        text_add(out->way_out, sizeof out->way_out,
+                 "mend that; or coordctl abort %" PRIu64 "; or, to move all the same, coordctl skip %" PRIu64
+                 " %s --reason \"WHY\"",
+                 op->id, op->id, name);
+        return;
     case PLAN_WAY_ELSEWHERE:
         text_add(out->way_out, sizeof out->way_out,
                  "coordctl promote SITE -s %s --force=operation --reason \"WHY\" --confirm %s", service, service);

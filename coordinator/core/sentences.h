@@ -229,6 +229,7 @@
     X(PHRASE_WAIT_CHECK_HOST, "wait_check_host", "the check of a host") \
     X(PHRASE_WAIT_CHECK_BACKUP, "wait_check_backup", "the time of the newest backup") \
     X(PHRASE_WAIT_CHECK_STEP, "wait_check_step", "the check of a step") \
+    X(PHRASE_WAIT_CHECK_SITE, "wait_check_site", "the takeover to pass its checks, in at most 30 tries") \
     X(PHRASE_WAIT_CATCH_UP, "wait_catch_up", "the standby to catch up, for at most ten minutes") \
     X(PHRASE_WAIT_RECEIVE, "wait_receive", "the standby to receive what the old primary wrote before it ended") \
     /* Why the leader aborts an operation */ \

@@ -22,7 +22,8 @@
     X(STEP_CHECK_HOST, "check_host")     /* a host has what a failover and a rejoin need */                            \
     X(STEP_CHECK_STEP, "check_step")     /* a step of the takeover could be done; it is not done */                    \
     X(STEP_RECEIVE, "receive")           /* the target holds all that the old primary wrote until it ended */          \
-    X(STEP_CATCH_UP, "catch_up")         /* the target has no backlog, so the old primary may prepare */
+    X(STEP_CATCH_UP, "catch_up")         /* the target has no backlog, so the old primary may prepare */               \
+    X(STEP_CHECK_SITE, "check_site")     /* the steps of the takeover pass their checks at the target */
 enum step { STEP_LIST(ENUM_NAME) STEP_COUNT };
 
 #endif

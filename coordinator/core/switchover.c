@@ -6,6 +6,7 @@
 #include "core/stand_down.h"
 #include "core/verdict.h"
 
+#define CHECK_TRIES 30   /* as PHRASE_WAIT_CHECK_SITE says */
 #define REFUSES_S_MAX 10 /* after refusing writes for this long, give up and restart the old primary */
 
 /* The `promote` run, if pg_promote has not finished at the primary. Its server is then still a standby, and could not report where its WAL ends. */
@@ -119,11 +120,18 @@ bool switchover_returns_server(const struct state *s, service_id service, site_i
     return svc->primary != site && ended && (verdict_accuses_primary(svc) || (promote != NULL && promote->attempt > 1));
 }
 
-/* These two steps are not tried again: nobody has noticed the move yet, so it is cheap to give up. */
+/* Nobody has noticed the move yet, so it is cheap to give up. Only the checks are tried again, which gives a person the time to mend or skip them. */
+static bool has_no_try_left(const struct step_run *run)
+{
+    if (run->step == STEP_CHECK_SITE)
+        return run->attempt >= CHECK_TRIES;
+    return (run->step == STEP_CATCH_UP || run->step == STEP_PREPARE) && run->attempt > 0;
+}
+
 static const struct step_run *failed_preparation(const struct operation *op)
 {
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
-        if ((run->step == STEP_CATCH_UP || run->step == STEP_PREPARE) && run->state == RUN_PENDING && run->attempt > 0)
+        if (run->state == RUN_PENDING && has_no_try_left(run))
             return run;
     return NULL;
 }

@@ -15,12 +15,8 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/membership.h"
-#include "core/plan.h"
-#include "core/switchover.h"
 #include "io/clock.h"
 #include "io/log.h"
-
-#define CHILD_GRACE_MS 1000u
 
 static void on_fatal(void *ctx, const char *reason)
 {
@@ -142,30 +138,6 @@ static void cancel_step(void *ctx, struct attempt *a)
 const struct state *daemon_state(void *daemon)
 {
     return ((struct daemon *)daemon)->node.state;
-}
-
-static const char *objects_to_promotion(void *ctx, const struct attempt *a)
-{
-    struct daemon *d = ctx;
-
-    return runner_promotion_objection(d->node.state, a, node_promises_hold(&d->node, a->service));
-}
-
-static const char *objects_to_switch_off(void *ctx, const struct attempt *a)
-{
-    const struct node *n = &((struct daemon *)ctx)->node;
-
-    return plan_switch_off_objection(n->state, &n->state->services[a->service].operation, node_knows_leader(n));
-}
-
-static bool target_is_ready(void *ctx, const struct attempt *a)
-{
-    return switchover_target_ready(((struct daemon *)ctx)->node.state, a->service);
-}
-
-static uint64_t last_primary_lsn(void *ctx, service_id service)
-{
-    return prober_primary_lsn(((struct daemon *)ctx)->prober, service);
 }
 
 static void on_opinion(void *ctx, service_id service, site_id site)
@@ -370,21 +342,7 @@ static void start_timers(struct daemon *d)
 static enum status create_rooms(struct daemon *d, const char *supervise_path, struct error *err)
 {
     const struct config_tls *tls = &d->config->tls;
-    struct step_env exec = { .loop = &d->loop,
-                             .resolver = d->resolver,
-                             .child = { .supervise_path = supervise_path, .grace_ms = CHILD_GRACE_MS },
-                             .allowed = &d->config->allowed,
-                             .self = d->config->id,
-                             .state_dir = d->config->data_dir,
-                             .locals = d->config->local,
-                             .local_count = d->config->local_count,
-                             .ctx = d,
-                             .switch_off_objection = objects_to_switch_off,
-                             .promotion_objection = objects_to_promotion,
-                             .target_is_ready = target_is_ready,
-                             .host_finding = daemon_host_finding,
-                             .rejoin_flaw = daemon_rejoin_flaw,
-                             .last_primary_lsn = last_primary_lsn };
+    struct step_env exec = daemon_step_env(d, supervise_path);
     struct prober_config prober = { .loop = &d->loop,
                                     .resolver = d->resolver,
                                     .allowed = &d->config->allowed,

@@ -163,9 +163,10 @@ void daemon_find_remote_files(struct daemon *d);
 void daemon_guards_open(struct daemon *d, const struct child_config *child);
 void daemon_guards_close(struct daemon *d, void (*closed)(void *ctx));
 struct daemon_guard *daemon_guard_of(struct daemon *d, service_id service); /* NULL when this host has none */
-void daemon_host_finding(void *daemon, const char *service, char *out, size_t capacity_bytes);
-const char *daemon_rejoin_flaw(void *daemon, service_id service);
-void daemon_guard_ports(struct node_ports *ports); /* with the daemon as ctx */
+void daemon_guard_ports(struct node_ports *ports);                          /* with the daemon as ctx */
+
+/* daemon_steps.c: all but `http` and `aws`, which the caller adds. */
+struct step_env daemon_step_env(struct daemon *d, const char *supervise_path);
 
 /* daemon_login.c: begins a test of the login if one is due. What it finds goes into `guard`. `slot`: as in promote_flaw_sql. */
 void daemon_try_login(struct daemon_guard *guard, const char *slot);

@@ -398,18 +398,6 @@ static struct rejoiner *rejoiner_of(struct daemon *d, const struct local_server 
     return local->rejoin[0] != '\0' ? rejoiner_create(&config) : NULL;
 }
 
-const char *daemon_rejoin_flaw(void *daemon, service_id service)
-{
-    const struct daemon_guard *guard = daemon_guard_of(daemon, service);
-
-    return guard != NULL && guard->rejoiner != NULL ? rejoiner_flaw(guard->rejoiner) : "";
-}
-
-void daemon_host_finding(void *daemon, const char *service, char *out, size_t capacity_bytes)
-{
-    api_host_finding(((struct daemon *)daemon)->api, service, out, capacity_bytes);
-}
-
 void daemon_guard_ports(struct node_ports *ports)
 {
     ports->is_old = is_old;

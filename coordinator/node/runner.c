@@ -236,7 +236,8 @@ static void begin(struct runner *r, const struct state *s, const struct service 
 
 static bool runs_action(enum step step)
 {
-    return step == STEP_TAKEOVER || step == STEP_CHECK_STEP || step == STEP_CHECK_BACKUP || step == STEP_REMOVE;
+    return step == STEP_TAKEOVER || step == STEP_CHECK_STEP || step == STEP_CHECK_SITE || step == STEP_CHECK_BACKUP ||
+           step == STEP_REMOVE;
 }
 
 /* The run must not begin: it is running already, or an earlier step of the service is still being cancelled and would get in its way. But the database's steps do

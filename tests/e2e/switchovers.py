@@ -236,3 +236,31 @@ def a_switchover_does_not_begin_when_checkpoints_stay_slow(stage: Stage) -> None
     old_primary_goes_on(stage)
     report = lab.node("site-a").ctl_text("report", str(ended(stage, "site-a")["id"]))
     stage.expect("and so would the shutdown" in report and server.pids()[0] == postmaster, "the report says why, and the server was not ended")
+
+
+@scenario(restarts=True, rejoins=True)
+def a_planned_move_waits_while_the_application_could_not_follow(stage: Stage) -> None:
+    lab, node = stage.lab, stage.lab.node("site-c")
+
+    def held_up(site: str, why: str) -> dict:
+        epoch = node.service()["lease"]["epoch"]
+        node.ctl_text("switchover", site, "--no-wait")
+        lab.until(lambda: why in str(node.service()["operation"]), PATIENCE_S, f"status says: {why}")
+        service = node.service()
+        stage.expect(service["lease"]["state"] == "live" and service["lease"]["epoch"] == epoch, "the primary serves on")
+        return service["operation"]
+
+    (lab.b.directory / "appctl").chmod(0o644)
+    held_up("site-b", "check of app: ")
+    (lab.b.directory / "appctl").chmod(0o755)
+    stage.moved(PATIENCE_S)
+    stage.counts(lost=0)
+    followed_as_it_was(stage, "site-a")
+    with lab.services_file.open("a", encoding="utf-8") as file:
+        for name, then in (("first", "retry"), ("optional", "continue"), ("last", "retry")):
+            file.write(f"      - {{ step: {name}, action: run, on_failure: {then}, with: {{ program: unlisted }} }}\n")
+    node.ctl_text("apply", "-f", str(lab.services_file))
+    operation = held_up("site-a", "check of first, last: ")
+    stage.expect(f"coordctl skip {operation['id']} check_site" in operation["way_out"], operation["way_out"])
+    node.ctl_text("skip", str(operation["id"]), "check_site", "--reason", "they are done by hand")
+    lab.until(lambda: lab.try_write("site-a"), PATIENCE_S, "site-a takes writes")

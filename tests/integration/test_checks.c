@@ -127,8 +127,13 @@ TEST(a_check_that_was_made_during_a_move_is_repeated_after_it)
     svc->operation = (struct operation){ .id = 1, .kind = OPERATION_SWITCHOVER, .state = OPERATION_PROMOTED };
     while (chat.connection_count == 0) /* the receiver comes after the step */
         (void)uv_run(&loop, UV_RUN_ONCE);
+    assert_true(checks_pass(checks, 0));
+    svc->config_version++;
+    assert_false(checks_pass(checks, 0));
+    svc->config_version--;
     svc->operation.state = OPERATION_DONE;
     await_lack("app: check of step role");
+    assert_false(checks_pass(checks, 0));
 }
 
 TEST(an_outage_does_not_clear_what_is_wrong_with_a_receiver)

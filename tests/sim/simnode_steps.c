@@ -195,6 +195,7 @@ static void do_effect(struct server *s, struct effect *e)
     case STEP_CHECKPOINT:
     case STEP_CHECK_HOST:
     case STEP_CHECK_BACKUP:
+    case STEP_CHECK_SITE:
     case STEP_CHECK_STEP:
     case STEP_MAKE_CLONE:
     case STEP_DROP_CLONE:

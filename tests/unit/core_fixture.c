@@ -496,9 +496,14 @@ bool core_step(struct core *k, enum step step, site_id site)
     return core_assign(k, step, site) && core_done(k, step, site);
 }
 
+bool core_prepare_target(struct core *k)
+{
+    return core_step(k, STEP_CHECK_SITE, core_operation(k)->to) && core_step(k, STEP_CATCH_UP, core_operation(k)->to);
+}
+
 bool core_prepare(struct core *k)
 {
-    return core_step(k, STEP_CATCH_UP, core_operation(k)->to) && core_step(k, STEP_PREPARE, core_operation(k)->from);
+    return core_prepare_target(k) && core_step(k, STEP_PREPARE, core_operation(k)->from);
 }
 
 bool core_done_at(struct core *k, enum step step, site_id site, uint64_t lsn)

@@ -112,6 +112,7 @@ bool core_done_at(struct core *k, enum step step, site_id site, uint64_t lsn); /
 bool core_step(struct core *k, enum step step, site_id site);
 /* The steps of a switchover that come before writes stop. */
 bool core_prepare(struct core *k);
+bool core_prepare_target(struct core *k); /* the steps before `prepare` */
 bool core_failed(struct core *k, enum step step, site_id site);
 bool core_failed_with(struct core *k, enum step step, site_id site, const char *error);
 #define CORE_TORN_BYTES 8 /* a severed standby has received so much of a record that never arrives whole */

@@ -36,7 +36,7 @@ TEST_ON(a_switchover_waits_for_early_steps_while_the_primary_serves, struct core
     assert_refused(core_assign(k, STEP_PREPARE, A), k);
     assert_accepted(core_renew(k, true), k);
     assert_accepted(core_done(k, STEP_APP, B), k);
-    assert_accepted(core_step(k, STEP_CATCH_UP, B) && core_assign(k, STEP_PREPARE, A), k);
+    assert_accepted(core_prepare_target(k) && core_assign(k, STEP_PREPARE, A), k);
 }
 
 TEST_ON(a_failover_goes_on_beside_an_early_step, struct core *k)

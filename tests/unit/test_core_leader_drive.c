@@ -302,7 +302,7 @@ TEST_ON(the_leader_has_a_switchover_prepared, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
     let_it(k, COMMAND_STEP_ASSIGN);
-    assert_int_equal(next.step_assign.run, core_run(k, STEP_CATCH_UP, B));
+    assert_int_equal(next.step_assign.run, core_run(k, STEP_CHECK_SITE, B));
 }
 
 /* It may take ten minutes, and a node that is gone would keep its site's executor from being named for so long. */

@@ -77,7 +77,7 @@ TEST_ON(the_primary_serves_until_it_is_ready_to_end, struct core *k)
     begin(k);
     assert_int_equal(core_operation(k)->state, OPERATION_PREPARING);
     assert_accepted(core_renew(k, true), k);
-    assert_accepted(core_step(k, STEP_CATCH_UP, B) && core_assign(k, STEP_PREPARE, A), k);
+    assert_accepted(core_prepare_target(k) && core_assign(k, STEP_PREPARE, A), k);
     assert_accepted(core_renew(k, true), k);
     assert_accepted(core_done(k, STEP_PREPARE, A), k);
     assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
@@ -118,7 +118,7 @@ TEST_ON(a_sync_service_is_not_moved_to_where_no_standby_could_follow, struct cor
 TEST_ON(a_new_lease_meanwhile_is_the_one_that_ends, struct core *k)
 {
     begin(k);
-    assert_accepted(core_step(k, STEP_CATCH_UP, B) && core_assign(k, STEP_PREPARE, A), k);
+    assert_accepted(core_prepare_target(k) && core_assign(k, STEP_PREPARE, A), k);
     assert_accepted(core_expire(k), k);
     assert_accepted(core_grant(k, A, true), k);
     assert_accepted(core_done(k, STEP_PREPARE, A), k);
@@ -129,7 +129,7 @@ TEST_ON(a_new_lease_meanwhile_is_the_one_that_ends, struct core *k)
 TEST_ON(what_is_in_the_way_at_the_old_primary_ends_it_and_nobody_notices, struct core *k)
 {
     begin(k);
-    assert_accepted(core_step(k, STEP_CATCH_UP, B) && core_assign(k, STEP_PREPARE, A), k);
+    assert_accepted(core_prepare_target(k) && core_assign(k, STEP_PREPARE, A), k);
     leader_run(k, TICK_US);
     assert_false(undone(k, ""));
     assert_accepted(core_failed(k, STEP_PREPARE, A), k);
@@ -139,10 +139,23 @@ TEST_ON(what_is_in_the_way_at_the_old_primary_ends_it_and_nobody_notices, struct
     assert_accepted(core_renew(k, true), k);
 }
 
+TEST_ON(a_check_that_keeps_failing_ends_it_after_30_tries, struct core *k)
+{
+    begin(k);
+    for (unsigned i = 0; i < 30; i++) {
+        assert_false(undone(k, ""));
+        core_operation(k)->runs[core_run(k, STEP_CHECK_SITE, B)].retry_after_ms = 0;
+        assert_accepted(core_assign(k, STEP_CHECK_SITE, B) && core_failed(k, STEP_CHECK_SITE, B), k);
+        assert_refused(core_assign(k, STEP_CATCH_UP, B), k);
+    }
+    assert_true(undone(k, "site-b is not ready for it: it did not work"));
+    assert_accepted(core_renew(k, true), k);
+}
+
 TEST_ON(writes_go_on_until_the_target_has_caught_up_or_has_failed_to, struct core *k)
 {
     begin(k);
-    assert_accepted(core_assign(k, STEP_CATCH_UP, B), k);
+    assert_accepted(core_step(k, STEP_CHECK_SITE, B) && core_assign(k, STEP_CATCH_UP, B), k);
     assert_refused(core_assign(k, STEP_PREPARE, A), k);
     assert_accepted(core_failed(k, STEP_CATCH_UP, B), k);
     assert_true(undone(k, "site-b is not ready for it: it did not work"));
@@ -167,7 +180,7 @@ TEST_ON(the_reason_for_giving_up_holds_a_long_error_of_a_step, struct core *k)
     text_set(error, sizeof error, "%0*d", DETAIL_MAX_BYTES - 1, 7);
     text_set(reason, sizeof reason, "site-a is not ready for it: %s", error);
     begin(k);
-    assert_accepted(core_step(k, STEP_CATCH_UP, B) && core_assign(k, STEP_PREPARE, A), k);
+    assert_accepted(core_prepare_target(k) && core_assign(k, STEP_PREPARE, A), k);
     assert_accepted(core_failed_with(k, STEP_PREPARE, A, error), k);
     leader_carry_on(k);
     assert_true(core_event_says(k, EVENT_OPERATION, reason));

@@ -1,0 +1,133 @@
+/* At the target of a switchover, while the primary still takes writes: runs the checks of the takeover's steps, one after the other. A planned move should
+ * not take the database to a site where the application cannot follow it (record 85). All failing steps are named, since one `skip` passes over them all. */
+#include <stdlib.h>
+
+#include "action/action.h"
+#include "action/exec.h"
+#include "action/steps.h"
+#include "base/text.h"
+#include "core/plan.h"
+#include "io/clock.h"
+#include "node/runner.h"
+
+struct check_site {
+    struct runner runner; /* for attempt_end() of `check` alone */
+    struct attempt check;
+    struct step_pause pause; /* an action may use its attempt until it returns to the loop */
+    uint8_t place;           /* of the next step */
+    unsigned passed_count;
+    char failed[PHRASE_MAX_BYTES]; /* their names */
+    char first_reason[PHRASE_MAX_BYTES];
+};
+
+/* DNS providers ration requests, and many services may move at once. So a DNS step is checked again only if the node's regular checks do not pass. */
+static bool is_checked(const struct attempt *a, const struct action *action)
+{
+    return action->check != NULL && (!action->points_dns || !a->env->checks_pass(a->env->ctx, a->service));
+}
+
+static void note_failure(struct check_site *c, const char *step, const char *reason)
+{
+    if (c->failed[0] == '\0')
+        text_set(c->first_reason, sizeof c->first_reason, "%s", reason);
+    text_add(c->failed, sizeof c->failed, "%s%s", c->failed[0] != '\0' ? ", " : "", step);
+}
+
+static void end(struct attempt *a)
+{
+    struct check_site *c = a->self;
+
+    if (a->cancelled)
+        step_failed(a, "canceled");
+    else if (c->failed[0] != '\0')
+        step_failed(a, "check of %s: %s", c->failed, c->first_reason);
+    else
+        step_ok(a, "nothing is in the way of the takeover (%u checked now)", c->passed_count);
+    free(c);
+    attempt_end(a);
+}
+
+/* The attempt is filled as in action/checks. Nothing has moved yet, so everything must have the role that belongs to its site. */
+static void begin_check(struct attempt *a, uint8_t place)
+{
+    struct check_site *c = a->self;
+    struct attempt *check = &c->check;
+
+    *check = (struct attempt){ .step = STEP_TAKEOVER,
+                               .takeover = place,
+                               .runner = &c->runner,
+                               .service = a->service,
+                               .config = a->config,
+                               .epoch = a->epoch + 1,
+                               .site = a->site,
+                               .settled = true,
+                               .t0_us = clock_now_us(),
+                               .deadline_ms = PLAN_CHECK_MS };
+    text_set(check->name, sizeof check->name, "%s", a->config.takeover[place].name);
+    text_set(check->site_name, sizeof check->site_name, "%s", a->site_name);
+    text_set(check->primary_name, sizeof check->primary_name, "%s", a->primary_name);
+    step_waits(a, "the check of step %s", check->name);
+    exec_check(a->env->exec, check);
+}
+
+static void next(struct attempt *a)
+{
+    struct check_site *c = a->self;
+
+    while (!a->cancelled && c->place < a->config.takeover_count) {
+        uint8_t place = c->place++;
+        const struct takeover_step *step = &a->config.takeover[place];
+        struct allowed_lack lack;
+
+        if (step->early || step->on_failure == ON_FAILURE_CONTINUE) /* it has run already, or may fail */
+            continue;
+        if (!action_ready(service_config_site(&a->config, a->site), step, a->env->allowed, &lack)) {
+            note_failure(c, step->name, lack.what);
+        } else if (is_checked(a, action_named(step->action))) {
+            begin_check(a, place);
+            return; /* on_check_ended continues */
+        }
+    }
+    step_pause_close(&c->pause, end);
+}
+
+static void take_result(struct attempt *a)
+{
+    struct check_site *c = a->self;
+
+    free(c->check.with);
+    if (c->check.result.ok)
+        c->passed_count++;
+    else
+        note_failure(c, c->check.name, c->check.result.detail);
+    next(a);
+}
+
+static void on_check_ended(void *ctx)
+{
+    step_pause_begin(&((struct check_site *)ctx)->pause, 1, take_result);
+}
+
+static void begin(struct attempt *a)
+{
+    struct check_site *c;
+
+    if (step_site(a) == NULL)
+        return;
+    a->self = c = step_memory(sizeof *c);
+    c->runner.ops = (struct runner_ops){ .ctx = c, .wake = on_check_ended };
+    c->check.ended = true; /* none is under way */
+    step_pause_init(&c->pause, a);
+    next(a);
+}
+
+/* Between two checks, next() or end() is about to run. */
+static void cancel(struct attempt *a)
+{
+    struct check_site *c = a->self;
+
+    if (!c->check.ended)
+        exec_cancel(a->env->exec, &c->check);
+}
+
+const struct step_method step_check_site = { .begin = begin, .cancel = cancel };

@@ -1,0 +1,70 @@
+/* What the steps may ask of the node while they run (struct step_env). */
+#include "daemon/daemon.h"
+
+#include "core/plan.h"
+#include "core/switchover.h"
+
+#define CHILD_GRACE_MS 1000u
+
+static const char *objects_to_promotion(void *ctx, const struct attempt *a)
+{
+    struct daemon *d = ctx;
+
+    return runner_promotion_objection(d->node.state, a, node_promises_hold(&d->node, a->service));
+}
+
+static const char *objects_to_switch_off(void *ctx, const struct attempt *a)
+{
+    const struct node *n = &((struct daemon *)ctx)->node;
+
+    return plan_switch_off_objection(n->state, &n->state->services[a->service].operation, node_knows_leader(n));
+}
+
+static bool target_is_ready(void *ctx, const struct attempt *a)
+{
+    return switchover_target_ready(((struct daemon *)ctx)->node.state, a->service);
+}
+
+static uint64_t last_primary_lsn(void *ctx, service_id service)
+{
+    return prober_primary_lsn(((struct daemon *)ctx)->prober, service);
+}
+
+static const char *rejoin_flaw(void *ctx, service_id service)
+{
+    const struct daemon_guard *guard = daemon_guard_of(ctx, service);
+
+    return guard != NULL && guard->rejoiner != NULL ? rejoiner_flaw(guard->rejoiner) : "";
+}
+
+static void host_finding(void *ctx, const char *service, char *out, size_t capacity_bytes)
+{
+    api_host_finding(((struct daemon *)ctx)->api, service, out, capacity_bytes);
+}
+
+static bool regular_checks_pass(void *ctx, service_id service)
+{
+    const struct daemon *d = ctx;
+
+    return d->checks != NULL && checks_pass(d->checks, service);
+}
+
+struct step_env daemon_step_env(struct daemon *d, const char *supervise_path)
+{
+    return (struct step_env){ .loop = &d->loop,
+                              .resolver = d->resolver,
+                              .child = { .supervise_path = supervise_path, .grace_ms = CHILD_GRACE_MS },
+                              .allowed = &d->config->allowed,
+                              .self = d->config->id,
+                              .state_dir = d->config->data_dir,
+                              .locals = d->config->local,
+                              .local_count = d->config->local_count,
+                              .ctx = d,
+                              .switch_off_objection = objects_to_switch_off,
+                              .promotion_objection = objects_to_promotion,
+                              .target_is_ready = target_is_ready,
+                              .host_finding = host_finding,
+                              .checks_pass = regular_checks_pass,
+                              .rejoin_flaw = rejoin_flaw,
+                              .last_primary_lsn = last_primary_lsn };
+}
