@@ -60,6 +60,8 @@ struct step_env {
     void *ctx;             /* of the owner's callbacks */
     /* The last WAL position that this node's prober saw at the service's primary; 0: not known. */
     uint64_t (*last_primary_lsn)(void *ctx, service_id service);
+    /* What the local server holds, by the last answer of its guard; 0: not known. */
+    uint64_t (*guard_lsn)(void *ctx, service_id service);
     /* Writes what is wrong with this node and how to fix it; "": nothing is. */
     void (*host_finding)(void *ctx, const char *service, char *out, size_t capacity_bytes);
     const char *(*rejoin_flaw)(void *ctx, service_id service); /* rejoiner_flaw() of its local server */

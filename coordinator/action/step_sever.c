@@ -36,9 +36,11 @@ static void on_old_primary(void *ctx, const struct session_result *result, const
         attempt_end(a); /* a standby after all: the failure that on_severed has set stands */
     } else {
         a->result.position = result->position;
-        a->result.position.replayed_lsn = 0; /* its guard does not count WAL that it wrote while it was closed */
-        step_end_ok(a, "no standby: an old primary at " LSN_FORMAT " timeline %" PRIu32, LSN_ARGS(result->position.lsn),
-                    result->position.timeline);
+        a->result.position.replayed_lsn = 0;
+        a->result.position.guard_lsn = a->env->guard_lsn(a->env->ctx, a->service);
+        step_end_ok(a,
+                    "no standby: an old primary at " LSN_FORMAT " timeline %" PRIu32 ", with writes up to " LSN_FORMAT,
+                    LSN_ARGS(result->position.lsn), result->position.timeline, LSN_ARGS(a->result.position.guard_lsn));
     }
 }
 

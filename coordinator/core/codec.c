@@ -311,6 +311,7 @@ void codec_position(struct codec *c, struct position *p)
     codec_u32(c, &p->timeline);
     codec_u64(c, &p->lsn);
     codec_u64(c, &p->replayed_lsn);
+    codec_u64(c, &p->guard_lsn);
     codec_bool(c, &p->gap_known);
     codec_u64(c, &p->gap_bytes);
 }

@@ -427,7 +427,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     for (unsigned i = 0; i < op->run_count; i++)
         mark_seen(&svc->mark, op->runs[i].position.timeline);
     target = &operation_candidate(op, in->site)->position;
-    mark_promoted(&svc->mark, target->timeline, target->replayed_lsn);
+    mark_promoted(&svc->mark, target->timeline, target->guard_lsn != 0 ? target->guard_lsn : target->replayed_lsn);
     op->promoted_ms = s->now_ms;
     svc->takeover_owed = 0;
     stand_down_moved(svc, op->from, in->site);

@@ -62,6 +62,7 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     bool glass_looked, glass_found;  /* by any of them */
     instance_id own;                 /* the server life that was verified to run in our data_dir */
     directory_id own_directory;      /* where that life was found */
+    uint64_t lsn;                    /* what that life held at its last answer */
     struct data_dir_job *looking;    /* checks this for the server that answers now; NULL: no check runs */
     struct asked *looks_for;         /* the guard's answer that waits for that check */
     struct starter *starter;         /* NULL: the node's file does not say how to start it */

@@ -104,6 +104,7 @@ static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
     daemon_try_login(guard, svc->config.replication != REPLICATION_ASYNC ? slot : "");
     daemon_try_volumes(guard);
     follow_partner(a, guard);
+    guard->lsn = a->guard.holding.lsn;
     a->guard.directory = guard->own_directory;
     a->guard.login = daemon_volume_fails(guard) ? OBSTACLE_VOLUME : guard->login_found;
     if (guard->rejoiner != NULL && rejoiner_runs(guard->rejoiner))

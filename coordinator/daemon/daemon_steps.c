@@ -30,6 +30,13 @@ static uint64_t last_primary_lsn(void *ctx, service_id service)
     return prober_primary_lsn(((struct daemon *)ctx)->prober, service);
 }
 
+static uint64_t guard_lsn(void *ctx, service_id service)
+{
+    const struct daemon_guard *guard = daemon_guard_of(ctx, service);
+
+    return guard != NULL ? guard->lsn : 0;
+}
+
 static const char *rejoin_flaw(void *ctx, service_id service)
 {
     const struct daemon_guard *guard = daemon_guard_of(ctx, service);
@@ -65,6 +72,7 @@ struct step_env daemon_step_env(struct daemon *d, const char *supervise_path)
                               .target_is_ready = target_is_ready,
                               .host_finding = host_finding,
                               .checks_pass = regular_checks_pass,
+                              .guard_lsn = guard_lsn,
                               .rejoin_flaw = rejoin_flaw,
                               .last_primary_lsn = last_primary_lsn };
 }

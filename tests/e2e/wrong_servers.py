@@ -307,7 +307,7 @@ def an_old_primary_that_has_crashed_while_it_was_closed_can_be_promoted_again(st
     lab.a.kill_postgres()
     stage.moved(60)
     old.start()
-    lab.until((old.data_dir / "lease_guard.held").read_bytes, 30, "the guard has noted what it holds")
+    held = int(lab.until((old.data_dir / "lease_guard.held").read_bytes, 30, "the guard has noted what it holds"))
     old.execute("SELECT pg_switch_wal()")
     lab.a.kill_postgres()
     old.start()
@@ -315,6 +315,7 @@ def an_old_primary_that_has_crashed_while_it_was_closed_can_be_promoted_again(st
     forced = ("--force=standby,ready,gap", "--reason", "nothing else is left", "--confirm", "app")
     lab.until(lambda: c.ctl_text("promote", "site-a", "--no-wait", *forced), 30, "the promotion begins")
     lab.until(lambda: lab.try_write("site-a"), 60, "site-a takes writes")
+    stage.expect(f"with writes up to 0/{held:X}" in str(c.ctl("report", str(stage.operations()[0]["id"]))), "the log has the guard's position")
 
 
 @scenario(timing=QUIET)

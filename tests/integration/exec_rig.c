@@ -60,6 +60,12 @@ static void host_finding(void *ctx, const char *service, char *out, size_t capac
     text(out, capacity_bytes, "");
 }
 
+static uint64_t guard_lsn(void *ctx, service_id service)
+{
+    (void)ctx, (void)service;
+    return 0; /* no holder asks the guard here */
+}
+
 static uint64_t last_primary_lsn(void *ctx, service_id service)
 {
     (void)ctx;
@@ -326,6 +332,7 @@ struct rig_node *make_node(node_id self, const struct local_server *local, uint3
                                      .promotion_objection = objects_to_promotion,
                                      .host_finding = host_finding,
                                      .rejoin_flaw = rejoin_flaw,
+                                     .guard_lsn = guard_lsn,
                                      .last_primary_lsn = last_primary_lsn };
 
     assert_non_null(n);

@@ -542,6 +542,7 @@ static void every_step_can_be_cancelled_at_any_time(void **state)
     takeover("notify", "{\"to\": \"login\", \"text\": \"x\"}");
     cancel_at_any_time(STEP_TAKEOVER);
     takeover("http", "{}"); /* while the page is silent */
+    cancel_at_any_time(STEP_CHECK_SITE);
     cancel_at_any_time(STEP_TAKEOVER);
     script_server_stop(&health);
     cancel_at_any_time(STEP_TAKEOVER); /* and in the pause after a refused connection */

@@ -89,6 +89,18 @@ TEST_ON(a_promoted_server_begins_a_new_timeline, struct core *k)
     assert_refused(renew_as(k, 0xc3), k);
 }
 
+TEST_ON(an_old_primary_that_is_chosen_must_keep_what_its_guard_has_reported, struct core *k)
+{
+    core_begin_failover(k);
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_done_at(k, STEP_SEVER, B, 0x9000), k);
+    core_operation(k)->runs[core_run(k, STEP_SEVER, B)].position.guard_lsn = 0x8000;
+    assert_accepted(core_promote(k, B), k);
+    k->holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 0x7fff };
+    assert_refused(renew_as(k, SECOND), k);
+    k->holding.lsn++;
+    assert_accepted(renew_as(k, SECOND), k);
+}
+
 TEST_ON(an_older_copy_in_the_place_of_the_chosen_standby_does_not_lead, struct core *k)
 {
     core_begin_failover(k);

@@ -131,13 +131,16 @@ TEST_ON(a_standby_lacks_the_greater_of_what_it_saw_and_what_the_fence_found, str
         bool known;
         uint64_t bytes;
     } rows[] = {
-        { { true, 1, 500, 0, false, 0 }, { true, 1, 400, 0, true, 30 }, true, 100 },
-        { { true, 1, 500, 0, false, 0 }, { true, 1, 400, 0, true, 300 }, true, 300 },
-        { { true, 1, 500, 0, false, 0 }, { true, 1, 400, 0, false, 0 }, true, 100 },
-        { { true, 1, 500, 0, false, 0 }, { true, 1, 600, 0, false, 0 }, true, 0 }, /* written behind the closed guard */
-        { { false, 1, 500, 0, false, 0 }, { true, 1, 400, 0, true, 30 }, true, 30 },
-        { { false, 1, 500, 0, false, 0 }, { true, 1, 400, 0, false, 0 }, false, 0 },
-        { { false, 0, 0, 0, false, 0 }, { false, 0, 0, 0, true, 0 }, false, 0 },
+        { { true, 1, 500, 0, 0, false, 0 }, { true, 1, 400, 0, 0, true, 30 }, true, 100 },
+        { { true, 1, 500, 0, 0, false, 0 }, { true, 1, 400, 0, 0, true, 300 }, true, 300 },
+        { { true, 1, 500, 0, 0, false, 0 }, { true, 1, 400, 0, 0, false, 0 }, true, 100 },
+        { { true, 1, 500, 0, 0, false, 0 },
+          { true, 1, 600, 0, 0, false, 0 },
+          true,
+          0 }, /* written behind the closed guard */
+        { { false, 1, 500, 0, 0, false, 0 }, { true, 1, 400, 0, 0, true, 30 }, true, 30 },
+        { { false, 1, 500, 0, 0, false, 0 }, { true, 1, 400, 0, 0, false, 0 }, false, 0 },
+        { { false, 0, 0, 0, 0, false, 0 }, { false, 0, 0, 0, 0, true, 0 }, false, 0 },
     };
 
     begin(k, OPERATION_FAILOVER, 0, 0);

@@ -336,7 +336,8 @@ TEST_ON(a_silent_third_site_is_not_being_severed, struct core *k)
 {
     core_add_c(k);
     (void)begin_with_a_machine_to_switch_off(k);
-    core_operation(k)->runs[core_run(k, STEP_SEVER, B)].position = (struct position){ true, 1, 1, 1, true, UINT32_MAX };
+    core_operation(k)->runs[core_run(k, STEP_SEVER, B)].position =
+        (struct position){ true, 1, 1, 1, 0, true, UINT32_MAX };
     assert_null(plan_switch_off_objection(&k->state, core_operation(k), true)); /* site-c may have more */
     assert_accepted(core_heard(k, NODE_C, false), k);
     assert_non_null(plan_switch_off_objection(&k->state, core_operation(k), true));
@@ -350,7 +351,7 @@ TEST_ON(a_severed_standby_that_lacks_too_much_keeps_the_machine_on, struct core 
     sever = &core_operation(k)->runs[core_run(k, STEP_SEVER, B)];
     assert_true(run_ended(sever));
     assert_null(plan_switch_off_objection(&k->state, core_operation(k), true));
-    sever->position = (struct position){ true, 1, 1, 1, true, UINT32_MAX };
+    sever->position = (struct position){ true, 1, 1, 1, 0, true, UINT32_MAX };
     assert_non_null(plan_switch_off_objection(&k->state, core_operation(k), true));
 }
 
