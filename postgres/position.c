@@ -27,7 +27,8 @@ const char *const position_sql =
     " (SELECT timeline_id FROM pg_control_checkpoint()),"
     " (SELECT min_recovery_end_timeline FROM pg_control_recovery()),"
     " EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver'),"
-    " coalesce((SELECT status = 'streaming' FROM pg_stat_wal_receiver), false)"
+    " coalesce((SELECT status = 'streaming' FROM pg_stat_wal_receiver), false),"
+    " current_setting('lease_guard.held', true)"
     " FROM n";
 
 enum column {
@@ -41,6 +42,7 @@ enum column {
     RECOVERY_TIMELINE,
     RECEIVER_RUNNING,
     RECEIVER_STREAMING,
+    GUARD_HELD_LSN,
     COLUMN_COUNT
 };
 
@@ -82,7 +84,8 @@ enum status position_read(struct session *s)
         if (timeline > position.timeline)
             position.timeline = (uint32_t)timeline;
     }
-    if (!read_number(s, HELD_LSN, 10, &position.lsn) || !read_number(s, REPLAYED_LSN, 10, &position.replayed_lsn))
+    if (!read_number(s, HELD_LSN, 10, &position.lsn) || !read_number(s, REPLAYED_LSN, 10, &position.replayed_lsn) ||
+        !read_number(s, GUARD_HELD_LSN, 10, &s->result.held_lsn))
         return error_set(&s->err, STATUS_CORRUPT, "PostgreSQL: a position is not a number");
     s->result.position = position;
     s->result.in_recovery = session_flag(s, IN_RECOVERY);

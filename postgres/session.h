@@ -18,6 +18,7 @@
 /* The result of an operation. Each operation's header says which members the operation fills. */
 struct session_result {
     struct position position; /* a primary's current position, or the end of a standby's WAL up to the first gap */
+    uint64_t held_lsn;        /* where the writes end at a primary that has had no lease since its start; else 0 */
     bool in_recovery;         /* a standby, or a server in crash or point-in-time recovery */
     bool receiver_running;    /* a WAL receiver process exists */
     bool receiver_streaming;

@@ -86,8 +86,11 @@ static void on_position(void *ctx, const struct session_result *result, const st
     struct fence_step *f = a->self;
 
     f->session = NULL;
-    if (err == NULL && !result->in_recovery)
+    if (err == NULL && !result->in_recovery) {
         a->result.position = result->position;
+        if (result->held_lsn != 0 && !a->in_order)
+            a->result.position.lsn = result->held_lsn; /* its later WAL holds no commit */
+    }
     end_server(a, true); /* the proof needs no position; only the standby's catching up does */
 }
 

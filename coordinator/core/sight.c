@@ -98,6 +98,16 @@ static void follow_replay(struct sight *s, const struct postgres_view *view)
     s->replayed_lsn = view->replayed_lsn;
 }
 
+/* Before its first lease a primary writes WAL that holds no commit and reaches no standby, up to a segment for each archive_timeout. And it may be an older
+ * copy, which does not undo what was written before. */
+static void follow_primary(struct sight_shared *shared, const struct postgres_view *view)
+{
+    if (view->held_lsn == 0)
+        shared->primary_lsn = view->current_lsn;
+    else if (view->held_lsn > shared->primary_lsn)
+        shared->primary_lsn = view->held_lsn;
+}
+
 /* What a successful read tells beside "it answers". */
 static void take_view(struct sight *s, const struct service *svc, const struct postgres_view *view, int64_t begun_us,
                       int64_t wall_ms)
@@ -111,7 +121,7 @@ static void take_view(struct sight *s, const struct service *svc, const struct p
         take_late_canary(s, read.canary_seen_ms, wall_ms);
     read.primary_written_ms = s->shared->canary_written_ms;
     if (!standby && s->site == svc->primary)
-        s->shared->primary_lsn = view->current_lsn;
+        follow_primary(s->shared, view);
     follow_replay(s, view);
     s->streamed_lsn = view->streamed_lsn;
     s->received_lsn = standby ? view->received_lsn : 0;

@@ -29,7 +29,7 @@
     "  AND current_setting('synchronous_commit') NOT IN ('off', 'local')"                                              \
     "  THEN NOT EXISTS (SELECT FROM pg_stat_get_wal_senders() WHERE sync_priority IS DISTINCT FROM 0) END,"            \
     " (SELECT n FROM pg_wal_lsn_diff(pg_last_wal_receive_lsn(), '0/0') n"                                              \
-    "  WHERE mod(n, current_setting('wal_block_size')::int) <> 0),"
+    "  WHERE mod(n, current_setting('wal_block_size')::int) <> 0), current_setting('lease_guard.held', true),"
 
 const char *const postgres_read_sql = READ_COLUMNS " (SELECT (extract(epoch FROM max(written_at)) * 1000)::bigint FROM "
                                                    "coord.canary WHERE node = $1::bigint AND isfinite(written_at))";
@@ -53,6 +53,7 @@ enum column {
     GLASS_TIMELINE,
     STANDBY_MISSED,
     STREAMED,
+    HELD,
     OWN_CANARY,
     COLUMN_COUNT
 };
@@ -76,6 +77,7 @@ bool postgres_answer_read(const struct pg_result *row, struct postgres_view *vie
         return false;
     view->in_recovery = strcmp(cell(row, IN_RECOVERY), "t") == 0;
     view->current_lsn = number(row, CURRENT);
+    view->held_lsn = number(row, HELD);
     view->received_lsn = number(row, RECEIVED);
     view->receiver_streaming = strcmp(cell(row, STATUS), "streaming") == 0;
     view->replayed_lsn = number(row, REPLAYED);

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 
 #include "access/twophase.h"
+#include "access/xlog.h"
 #include "common/controldata_utils.h"
 #include "fmgr.h"
 #include "miscadmin.h"
@@ -94,6 +95,17 @@ static const char *show_glass(void)
     return glass_broken ? "broken" : "whole";
 }
 
+/* `opened` never becomes false again, so the probes of a server that is in use take no lock here. */
+static const char *show_held(void)
+{
+    struct guard_status status;
+
+    if (guard == NULL || guard->opened || RecoveryInProgress())
+        return "";
+    status = guard_status_read();
+    return status.opened || status.clone ? "" : psprintf(UINT64_FORMAT, guard_holding_read(&status).lsn);
+}
+
 /* A standby's control file has its primary's limits, and SQL cannot read them. A server does not follow one with higher limits than its own. */
 static const char *show_higher_limit(void)
 {
@@ -129,7 +141,7 @@ static const char *show_unloaded_file(void)
 
 static void define_settings(void)
 {
-    static char *unused[4]; /* the show hooks give the values */
+    static char *unused[5]; /* the show hooks give the values */
 
     DefineCustomStringVariable("lease_guard.instance", "Shows the random number of this life of the server.", NULL,
                                &unused[0], "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE, NULL, NULL, show_instance);
@@ -141,6 +153,9 @@ static void define_settings(void)
         &unused[2], "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL, NULL, NULL, show_unloaded_file);
     DefineCustomStringVariable("lease_guard.glass", "Shows whether the server was started with the break-glass file.",
                                NULL, &unused[3], "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE, NULL, NULL, show_glass);
+    DefineCustomStringVariable("lease_guard.held", "Shows where the writes of a primary end, until its first lease.",
+                               NULL, &unused[4], "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL, NULL, NULL,
+                               show_held);
     DefineCustomStringVariable("lease_guard.socket", "Local socket on which leases are taken.",
                                "Relative paths start at the data directory.", &guard_socket_path,
                                "pg_stat_tmp/lease_guard.sock", PGC_POSTMASTER, GUC_SUPERUSER_ONLY, NULL, NULL, NULL);

@@ -270,6 +270,8 @@ def last_nights_copy_at_the_primary_is_not_led_by(stage: Stage) -> None:
     lab.node("site-c").ctl_text("promote", "site-b", "-s", "app", timeout_s=60)
     stage.moved()
     stage.counts(lost=0)
+    lost_bytes = lab.node("site-c").ctl("report", str(stage.operations()[0]["id"]))["lost_bytes"]
+    stage.expect(lost_bytes < 65536, f"the report does not count the copy's own WAL as lost: {lost_bytes} bytes")
 
 
 @scenario(timing=QUIET)

@@ -70,6 +70,13 @@ class HoldingTest(unittest.TestCase):
         server.sql("VACUUM FREEZE")
         server.sql("CHECKPOINT")
 
+    def test_sql_shows_what_it_held_until_the_first_lease(self):
+        server = self.server()
+        self.write_while_closed(server)
+        self.assertEqual(server.sql("SHOW lease_guard.held"), [(str(self.holds(server)),)])
+        server.must_open()
+        self.assertEqual(server.sql("SHOW lease_guard.held"), [("",)])
+
     def test_nor_does_a_start_as_a_standby(self):
         server = self.server()
         before = self.holds(server)

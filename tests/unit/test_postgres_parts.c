@@ -13,7 +13,7 @@ TEST(a_position_is_read_whole_or_not_at_all)
 {
     static const char *const wrong[] = { "1/2", "g", "-1", "+1", " 1", "1 ", "18446744073709551616" };
     struct pg_result row = { .row_count = 1,
-                             .column_count = 10,
+                             .column_count = 11,
                              .cells = {
                                  { "t", "18446744073709551615", "7", "0000001A", NULL, "25", "3", "0", "t", "f" } } };
     struct session s = { .answer = &row };

@@ -83,6 +83,28 @@ TEST(another_place_is_looked_at_anew_while_old_looks_are_under_way)
     assert_int_equal(old->open, 0);
 }
 
+static uint64_t held_lsn;
+
+static bool closed_primary_is_read(void)
+{
+    const struct postgres_view closed = { .current_lsn = 90000, .held_lsn = held_lsn, .streamed_lsn = held_lsn };
+
+    answer(probe_of(0, LOOK_READ_PERSISTENT), PROBE_OK, &closed);
+    return prober_sight(w->prober, 0, 0)->streamed_lsn == held_lsn; /* shows that this answer was taken */
+}
+
+TEST(a_primary_without_its_first_lease_counts_for_what_it_held_and_for_no_less_than_before)
+{
+    begin();
+    run_until(primary_is_up, "an opinion");
+    held_lsn = 4000;
+    run_until(closed_primary_is_read, "an older copy");
+    assert_int_equal(prober_primary_lsn(w->prober, 0), 5000);
+    held_lsn = 6000;
+    run_until(closed_primary_is_read, "the right one");
+    assert_int_equal(prober_primary_lsn(w->prober, 0), 6000);
+}
+
 TEST(a_removed_service_is_not_looked_at_and_its_successor_inherits_nothing)
 {
     begin();
