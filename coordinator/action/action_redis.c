@@ -14,6 +14,8 @@ enum redis_command {
     REDIS_FLUSH,
     REDIS_FOLLOW,
     REDIS_NOT_EMPTY,
+    REDIS_STALE_NOT_EMPTY,
+    REDIS_PROMOTE_UNCHECKED,
     REDIS_CAUGHT_UP,
     REDIS_LEADS,
     REDIS_LINKED,
@@ -36,10 +38,14 @@ static const char *const commands[] = { "promote", "ping", "flush", "follow", NU
 #define HAS_COPY FAIL_IF(NEVER_LINKED, "no link to its primary since its start")
 #define EMPTY "has no copy" /* a replica that has loaded its own dump has one */
 #define NOT_EMPTY FAIL_IF(NEVER_LINKED " and not " INFO_HAS(":keys="), EMPTY)
+#define NO_EVAL NEVER_LINKED /* "unknown command" quotes the script, and only the end of so long an error is kept */
+#define AT_STALE "#!lua flags=allow-stale,no-writes\n" /* for replica-serve-stale-data no, since Redis 7.0 */
 #define LEADS FAIL_IF(INFO_HAS("role:slave"), "Redis is a replica here, and takes no writes")
 #define LINKED FAIL_IF(INFO_HAS("link_status:down"), "Redis does not reach its primary")
 #define FOLLOWS FAIL_IF(INFO_HAS("role:master"), "Redis follows no other, so a move would bring old data")
-_Static_assert(sizeof NO_CLUSTER HAS_COPY <= ALLOWED_WORD_MAX_BYTES, "the longest script is not cut");
+_Static_assert(sizeof NO_CLUSTER HAS_COPY <= ALLOWED_WORD_MAX_BYTES &&
+                   sizeof AT_STALE NOT_EMPTY <= ALLOWED_WORD_MAX_BYTES,
+               "the longest scripts are not cut");
 #define CAUGHT_UP                                                                                                      \
     "return redis.call('INFO', 'replication'):find('master_link_status:up') or "                                       \
     "redis.error_reply('Redis has not copied its primary yet: see its log')"
@@ -57,6 +63,9 @@ static const struct {
     [REDIS_FLUSH] = { "FLUSHDB", .words = { "EVAL", NO_CLUSTER FLUSH, "0" } },
     [REDIS_FOLLOW] = { "REPLICAOF HOST PORT", { "REPLICAOF" }, REDIS_CAUGHT_UP },
     [REDIS_NOT_EMPTY] = { "INFO", .words = { "EVAL", NOT_EMPTY, "0" } },
+    [REDIS_STALE_NOT_EMPTY] = { "INFO", .words = { "EVAL", AT_STALE NOT_EMPTY, "0" } },
+    [REDIS_PROMOTE_UNCHECKED] = { "Redis did not tell whether it is empty; REPLICAOF NO ONE",
+                                  .words = { "REPLICAOF", "NO", "ONE" } },
     [REDIS_LEADS] = { "INFO", { "EVAL", LEADS, "0" }, REDIS_HAS_COPY },
     [REDIS_LINKED] = { "INFO", { "EVAL", LINKED, "0" }, REDIS_FOLLOWS },
     [REDIS_FOLLOWS] = { "INFO", { "EVAL", FOLLOWS, "0" }, REDIS_HAS_COPY },
@@ -180,17 +189,34 @@ static enum status program_of(const struct attempt *a, const struct url_login *l
 
 static void ask(struct attempt *a);
 
+/* Only a Redis that will never run the script is promoted without an answer. One that was away may be back a moment later, and empty. */
+static void on_emptiness(struct attempt *a, struct redis_keys *keys, const char *error)
+{
+    if (error == NULL) {
+        keys->command = REDIS_PROMOTE;
+    } else if (strstr(error, "MASTERDOWN") != NULL) {
+        keys->command = keys->command == REDIS_NOT_EMPTY ? REDIS_STALE_NOT_EMPTY : REDIS_PROMOTE_UNCHECKED;
+    } else if (strstr(error, "NOPERM") != NULL || strstr(error, "unknown command") != NULL ||
+               strstr(error, NO_EVAL) != NULL) {
+        keys->command = REDIS_PROMOTE_UNCHECKED;
+    } else if (strstr(error, EMPTY) != NULL) {
+        step_end_failed(a,
+                        "Redis is empty, and has not reached its primary: mend that link; to go on without the data, "
+                        "first skip this step, then promote it");
+        return;
+    } else {
+        step_end_failed(a, "%s", error);
+        return;
+    }
+    ask(a);
+}
+
 static void on_ended(struct attempt *a, const struct error *err)
 {
     struct redis_keys *keys = a->with; /* the attempt's own copy */
 
-    if (keys->command == REDIS_NOT_EMPTY && err != NULL && strstr(err->text, EMPTY) != NULL) {
-        step_end_failed(a,
-                        "Redis is empty, and has not reached its primary: mend that link; to go on without the data, "
-                        "first skip this step, then promote it");
-    } else if (keys->command == REDIS_NOT_EMPTY) { /* also after another error: a stale replica may refuse scripts */
-        keys->command = REDIS_PROMOTE;
-        ask(a);
+    if (keys->command == REDIS_NOT_EMPTY || keys->command == REDIS_STALE_NOT_EMPTY) {
+        on_emptiness(a, keys, err != NULL ? err->text : NULL);
     } else if (err != NULL) {
         step_end_failed(a, "%s", err->text);
     } else if (redis_commands[keys->command].then == REDIS_PROMOTE) {

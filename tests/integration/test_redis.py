@@ -77,12 +77,21 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
     def test_a_replica_without_a_copy_is_not_promoted(self) -> None:
         empty = self.start(f"replicaof 127.0.0.1 {free_port()}\ndbfilename none.rdb")
         self.assertIn("Redis is empty", self.do("promote", self.url(empty))[1])
+        self.assertEqual(self.ask(empty, "CONFIG", "SET", "replica-serve-stale-data", "no"), "OK")
+        self.assertIn("Redis is empty", self.do("promote", self.url(empty))[1])
         self.assertIn("role:slave", self.ask(empty, "INFO"))
-        for stale in ("yes", "no"):  # these load the first replica's dump; the second refuses scripts
+        for stale in ("yes", "no"):  # these load the first replica's dump; the second refuses plain scripts
             restarted = self.start(f"replicaof 127.0.0.1 {free_port()}")
             self.assertEqual(self.ask(restarted, "CONFIG", "SET", "replica-serve-stale-data", stale), "OK")
             self.assertTrue(self.do("promote", self.url(restarted))[0])
             self.assertEqual(self.ask(restarted, "GET", "who"), "a")
+
+    def test_a_replica_that_runs_no_script_is_promoted_with_a_remark(self) -> None:
+        self.assertEqual(self.ask(self.replica, "ACL", "SETUSER", USER, "-eval"), "OK")
+        for port in (self.replica, self.start(f'replicaof 127.0.0.1 {self.primary}\nrename-command EVAL ""')):
+            self.wait(lambda at=port: self.ask(at, "GET", "who") == "a")
+            self.assertIn("did not tell whether it is empty", self.do("promote", self.url(port))[1])
+            self.assertIn("role:master", self.ask(port, "INFO"))
 
     def test_a_check_finds_a_server_in_the_wrong_role_for_its_site(self) -> None:
         with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-b"):
