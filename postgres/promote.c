@@ -65,11 +65,6 @@ const char *const promote_flaw_sql =
     " (SELECT 'with sync_replication_slots, a promotion waits for a silent primary; update to PostgreSQL 17.10 or 18.4'"
     "  WHERE current_setting('sync_replication_slots', true) = 'on'"
     "  AND current_setting('server_version_num')::int <@ '{[170000,170010),[180000,180004)}'::int4multirange),"
-    /* Its own archive_command stands for the primary's (record 84). */
-    " (SELECT 'an old copy could spoil its WAL; begin each archive_command with "
-    "test ! -e lease_guard.held || exit 1;'"
-    "  WHERE current_setting('restore_command') <> ''"
-    "  AND current_setting('archive_command') !~ '^$|^.disabled.$|lease_guard.held *[|]{2} *exit [1-9]'),"
     " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
     "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1))"
     " WHERE pg_is_in_recovery()";

@@ -1,6 +1,7 @@
 /* check_host: passes if the node itself is in order (certificates, disk, programs, fence agents, keys), and its server accepts its login, lets it promote, and could be rewound. */
 #include "action/steps.h"
 #include "postgres/promote.h"
+#include "postgres/upkeep.h"
 
 static const char question[] =
     "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'the role of this node may not promote: "
@@ -9,9 +10,7 @@ static const char question[] =
     "THEN 'the server could not be rewound after a failover: set wal_log_hints = on, and restart it' "
     "WHEN current_setting('full_page_writes') = 'off' "
     "THEN 'no server could be rewound from this one: set full_page_writes = on' "
-    "WHEN (SELECT current_setting('archive_mode') IN ('always', CASE WHEN NOT pg_is_in_recovery() THEN 'on' END) AND "
-    "last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_catalog.pg_stat_archiver) "
-    "THEN 'WAL does not reach the backups: mend archive_command, whose error is in the log of the server' END";
+    "WHEN " UPKEEP_ARCHIVE_FAILS_SQL " THEN '" UPKEEP_ARCHIVE_FAILS "' END";
 
 static void on_answer(struct attempt *a, const struct pg_result *result, const struct error *err)
 {

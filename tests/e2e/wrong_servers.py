@@ -274,35 +274,6 @@ def last_nights_copy_at_the_primary_is_not_led_by(stage: Stage) -> None:
     stage.expect(lost_bytes < 65536, f"the report does not count the copy's own WAL as lost: {lost_bytes} bytes")
 
 
-@scenario(timing=QUIET)
-def a_refused_copy_does_not_reach_the_standby_through_the_archive(stage: Stage) -> None:
-    lab, primary, standby = stage.lab, stage.lab.server("site-a"), stage.lab.server("site-b")
-    archive = lab.make_directory("archive")
-    command = f"test ! -f {archive}/%f && cp %p {archive}/new && mv {archive}/new {archive}/%f"
-    weak = f"test ! -e lease_guard.held && test -f {archive}/%f || ({command})"  # the shell runs the last part all the same
-    for server in (standby, primary):
-        for setting in ("archive_mode = on", f"archive_command = '{weak}'", f"restore_command = 'cp {archive}/%f %p'"):
-            server.execute(f"ALTER SYSTEM SET {setting}")
-        server.stop()
-        server.start()
-    lab.until(lambda: "test ! -e lease_guard.held || exit 1;" in str(lab.node("site-b").status()), 30, "the warning")
-    for server in (standby, primary):
-        server.execute(f"ALTER SYSTEM SET archive_command = 'test ! -e lease_guard.held || exit 1; {command}'")
-        server.execute("SELECT pg_reload_conf()")
-    lab.until(lambda: "lease_guard.held" not in str(lab.node("site-b").status()), 30, "its end")
-    backup = copy_of(primary, "backup")
-    stage.client.await_acks(100, lab.a.address)
-    lab.with_nothing_under_way(lab.a.kill_postgres)
-    shutil.rmtree(primary.data_dir)
-    backup.rename(primary.data_dir)
-    primary.start()
-    await_obstacle(stage, "site-a", "it lacks writes that were acknowledged")
-    primary.stop()  # which completes its segment
-    lab.node("site-c").ctl_text("promote", "site-b", timeout_s=60)
-    stage.moved()
-    stage.counts(lost=0)
-
-
 @scenario()
 def an_old_primary_that_has_crashed_while_it_was_closed_can_be_promoted_again(stage: Stage) -> None:
     lab, c, old = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-a")

@@ -1,0 +1,40 @@
+#include "postgres/upkeep.h"
+
+#include "postgres/promote.h"
+
+/* Each probe walks through all dead versions of its row. This many take about 20 ms, and pile up in two days at the timing `region`. */
+#define DEAD_CANARIES_MAX "500000"
+/* About here PostgreSQL itself begins to warn. Without multixact ids it refuses shared row locks, and still takes the canary. */
+#define ID_AGE_MAX "2107000000"
+
+/* Rights cannot be granted at a standby, so a missing one must be found while there is a primary. allow_alter_system came with
+ * PostgreSQL 17. */
+const char *const upkeep_sql =
+    "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'no_rights'"
+    " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END,"
+    /* The remark. */
+    " coalesce((SELECT format('database %s is near a wraparound of its transaction or multixact ids,"
+    " which stops writes at any site. End old transactions, and VACUUM it', datname) FROM pg_database"
+    /* -2 marks the remains of a DROP DATABASE, whose age does not count. */
+    "  WHERE datconnlimit <> -2 AND greatest(age(datfrozenxid), mxid_age(datminmxid)) > " ID_AGE_MAX " LIMIT 1),"
+    /* An old primary keeps its last statistics while it is a standby. */
+    " CASE WHEN NOT pg_is_in_recovery() AND EXISTS (SELECT FROM pg_class WHERE relname = 'canary'"
+    "  AND pg_stat_get_dead_tuples(oid) > " DEAD_CANARIES_MAX ")"
+    " THEN 'coord.canary is not vacuumed, so probes get ever slower. Look for an old transaction at any server,"
+    " also in pg_prepared_xacts, and for an old xmin in pg_replication_slots'"
+    /* Before its first lease, the command is meant to fail. */
+    " WHEN " UPKEEP_ARCHIVE_FAILS_SQL
+    " AND coalesce(current_setting('lease_guard.held', true), '') = '' THEN '" UPKEEP_ARCHIVE_FAILS "'"
+    /* Its own restore_command stands for those of the other servers (record 84). */
+    " WHEN current_setting('restore_command') <> '' AND current_setting('archive_command')"
+    "  !~ '^$|^.disabled.$|^ *test +! +-[ef] +lease_guard.held *[|]{2} *exit [1-9]'"
+    " THEN 'an old copy of this server could spoil the WAL of its standbys."
+    " Begin archive_command with test ! -e lease_guard.held || exit 1;'"
+    " WHEN current_setting('timescaledb.bgw_scheduler_restart_time', true) = '-1'"
+    " THEN 'one refused commit would end the jobs of TimescaleDB for good."
+    " Set timescaledb.bgw_scheduler_restart_time = 10s, and restart PostgreSQL'"
+    " ELSE (SELECT format('database %s was made with another version of glibc or ICU than this host has, so its"
+    " indexes may give wrong answers here. See \"locales\" in docs/safety.md', datname)"
+    "  FROM (SELECT DISTINCT ON (datcollate, datcollversion) oid, datname, datcollversion FROM pg_database"
+    "   WHERE datallowconn AND datcollversion IS NOT NULL OFFSET 0) kinds"
+    "  WHERE datcollversion IS DISTINCT FROM pg_database_collation_actual_version(oid) LIMIT 1) END)";
