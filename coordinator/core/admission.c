@@ -63,6 +63,8 @@ static enum status judge_sender(const struct state *s, const struct admission *i
         if (c->kind == COMMAND_DRILL_STOP && c->drill_stop.failed)
             break;
         return STATUS_OK;
+    case BY_MEMBER:
+        return STATUS_OK;
     case BY_NODE:
         if (speaks_for(c) == in->from || (c->kind == COMMAND_RENEW && may_hand_on(s, in->from, &c->renew)))
             return STATUS_OK;

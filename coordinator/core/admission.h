@@ -3,6 +3,7 @@
  *
  *   a decision of the leader        is accepted only from the leader
  *   a node's report about itself    is accepted only from that node
+ *   an empty entry                  is accepted from any member
  *   an operator's order             is accepted from any member, and names the operator and that member
  *
  * Decides who may send which command; core/fsm decides whether to carry it out. docs/certificates.md lists what a stolen key can still do. */
@@ -11,7 +12,7 @@
 
 #include "core/command.h"
 
-enum sender { BY_NOBODY, BY_LEADER, BY_NODE, BY_PERSON };
+enum sender { BY_NOBODY, BY_LEADER, BY_NODE, BY_MEMBER, BY_PERSON };
 
 /* Who may send this kind of command; never BY_NOBODY. Two exceptions: only the leader may start an operation of kind `failover`, or stop a drill as failed. */
 enum sender command_sender(enum command_kind kind);

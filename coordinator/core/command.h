@@ -49,7 +49,7 @@
     X(COMMAND_NOTIFIED, "notified", BY_LEADER, fsm_notified)              /* a receiver has taken a message, or has not */ \
     X(COMMAND_DRILL_START, "drill_start", BY_PERSON, fsm_drill_start) \
     X(COMMAND_DRILL_STOP, "drill_stop", BY_PERSON, fsm_drill_stop)        /* by the leader, too, when the drill cannot go on */ \
-    X(COMMAND_TIME, "time", BY_LEADER, fsm_time)                          /* only its time, when a verdict or an outage waits for that */
+    X(COMMAND_TIME, "time", BY_MEMBER, fsm_time)                          /* only its time and index: a verdict, an outage or a node waits for those */
 /* clang-format on */
 enum command_kind { COMMAND_LIST(ENUM_NAME) COMMAND_KIND_COUNT };
 

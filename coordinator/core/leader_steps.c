@@ -2,7 +2,6 @@
 
 #include "core/plan.h"
 
-#define SILENT_TAKEOVER_MS 15000u
 /* The result of an attempt may arrive this long after its node's own deadline. */
 #define ATTEMPT_SLACK_US (2 * INT64_C(1000000))
 
@@ -47,8 +46,9 @@ static bool overdue(const struct leader *l, const struct state *s, service_id se
         return false;
     if (run->step == STEP_SWITCH_OFF)
         return has_waited(l, s, heard_us, PLAN_AGENT_CALL_MS);
-    return run->step == STEP_CHECKPOINT ? has_waited(l, s, seen->since_us, 0)
-                                        : run->step == STEP_TAKEOVER && has_waited(l, s, heard_us, SILENT_TAKEOVER_MS);
+    return run->step == STEP_CHECKPOINT
+               ? has_waited(l, s, seen->since_us, 0)
+               : run->step == STEP_TAKEOVER && has_waited(l, s, heard_us, PLAN_SILENT_TAKEOVER_MS);
 }
 
 bool leader_steps_next(const struct leader *l, const struct state *s, service_id service, int64_t now_ms,

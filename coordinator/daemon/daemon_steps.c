@@ -17,6 +17,8 @@ static const char *objects_to_switch_off(void *ctx, const struct attempt *a)
 {
     const struct node *n = &((struct daemon *)ctx)->node;
 
+    if (node_knows_leader(n) && node_was_away(n))
+        return "this node was away, and may not know of an abort yet; the next attempt asks again";
     return plan_switch_off_objection(n->state, &n->state->services[a->service].operation, node_knows_leader(n));
 }
 

@@ -65,7 +65,7 @@ struct attempt {
     bool ended;        /* by attempt_end() */
     bool cancelled;    /* the step was told to end */
     bool late;         /* the deadline has passed */
-    bool cut_off;      /* a fence agent is stopped for want of a leader */
+    bool cut_off;      /* it is stopped for want of a leader */
     bool stale;        /* the state no longer shows the attempt: nobody waits for its result */
     bool submitting;   /* a submission waits for its answer */
     int64_t submit_us; /* no submission before */

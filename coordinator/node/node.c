@@ -83,6 +83,7 @@ void node_init(struct node *n, const struct node_setup *config, const struct nod
     n->config = *config;
     n->ports = *ports;
     n->leader_known_us = n->current_us = -1;
+    n->absence.turn_us = node_now_us(n);
     n->transferred_us = INT64_MIN / 2;
     n->state = calloc(1, sizeof *n->state);
     ASSERT(n->state != NULL);
@@ -143,9 +144,13 @@ int64_t node_behind_ms(const struct node *n)
 
 static void follow_steps(struct node *n)
 {
+    int64_t unled_ms = node_knows_leader(n) ? 0 : (node_now_us(n) - n->leader_known_us + 999) / 1000;
+
     n->runner.halted = !node_acts(n);
-    n->runner.cut_off = !node_knows_leader(n) &&
-                        node_now_us(n) - n->leader_known_us > CUT_OFF_ELECTIONS * (int64_t)n->state->election_ms * 1000;
+    n->runner.cut_off = unled_ms > CUT_OFF_ELECTIONS * (int64_t)n->state->election_ms;
+    n->runner.given_up = unled_ms > PLAN_SILENT_TAKEOVER_MS;
+    node_absence_follow(n, n->runner.cut_off);
+    n->runner.was_away = node_was_away(n);
     runner_follow(&n->runner, n->state, node_now_us(n));
 }
 

@@ -148,6 +148,15 @@ struct node_service {                /* of one service, in this life of the proc
 
 struct submission;
 
+/* The last time that this node stood still or was cut off (node_absence.c). */
+struct node_absence {
+    int64_t turn_us;    /* when the node last ran */
+    int64_t noticed_us; /* when it last found that it had been away */
+    int64_t asked_us;   /* when it last submitted an entry because of that */
+    bool asking;
+    uint64_t back_from; /* the index of such an entry; UINT64_MAX: none has come back since noticed_us */
+};
+
 struct node {
     struct node_setup config;
     struct node_ports ports;
@@ -182,6 +191,7 @@ struct node {
     node_id superseded_by;     /* see node_superseded() */
     uint64_t acts_from; /* the entry with its NODE_STARTED: nothing is done on an older state; 0: not known yet */
     int64_t acts_since_us;
+    struct node_absence absence;
     bool starting;      /* NODE_STARTED is on its way */
     bool start_refused; /* NODE_STARTED was refused, and this node has logged that */
     bool initialising;  /* CLUSTER_INIT is on its way */
@@ -265,6 +275,8 @@ void node_submit_patiently(struct node *n, const struct command *c, unsigned dea
 
 /* The applied state is at least as new as this life of the process: steps and leases may be acted on. */
 bool node_acts(const struct node *n);
+/* This node has stood still or was cut off, and its applied state may still be from that time. */
+bool node_was_away(const struct node *n);
 /* A forced recovery has happened, and RECOVER is not in the log yet. No other command may enter before it. */
 bool node_recovery_due(const struct node *n);
 bool node_knows_leader(const struct node *n);

@@ -22,6 +22,9 @@ static inline const char *node_service_name(const struct node *n, service_id ser
 /* node_submit.c: sends again what waits for a leader, and ends the rest. */
 void node_submit_waiting(struct node *n);
 
+/* node_absence.c: call in each turn and tick. */
+void node_absence_follow(struct node *n, bool cut_off);
+
 /* node_lead.c */
 void node_drive(struct node *n); /* proposes what core/leader wants now */
 void node_lead_tick(struct node *n);

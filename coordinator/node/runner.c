@@ -130,6 +130,14 @@ static void show_output(struct attempt *a, const struct step_run *run, int64_t n
     a->runner->ops.submit(a->runner->ops.ctx, &c, on_shown, NULL);
 }
 
+/* The attempt must not go on for want of a leader. A step of a runbook may: it can be a restore that takes hours. */
+static bool needs_leader(const struct attempt *a)
+{
+    if (a->step == STEP_TAKEOVER)
+        return a->runner->given_up && a->takeover < TAKEOVER_MAX;
+    return a->runner->cut_off && a->step == STEP_SWITCH_OFF;
+}
+
 /* Advances one attempt. True when it is finished and can be freed. */
 static bool attempt_over(struct attempt *a, int64_t now_us)
 {
@@ -138,7 +146,7 @@ static bool attempt_over(struct attempt *a, int64_t now_us)
 
     if (!a->ended) {
         a->late = a->late || (!unwanted && now_us - a->t0_us >= a->deadline_ms * INT64_C(1000));
-        a->cut_off = a->cut_off || (r->cut_off && a->step == STEP_SWITCH_OFF);
+        a->cut_off = a->cut_off || needs_leader(a);
         if ((unwanted || a->late || a->cut_off) && !a->cancelled) {
             a->cancelled = true;
             r->ops.cancel(r->ops.ctx, a);
@@ -150,7 +158,7 @@ static bool attempt_over(struct attempt *a, int64_t now_us)
         if (!unwanted) {
             judge_late(a);
             if (a->cut_off && !a->result.ok)
-                text_set(a->result.detail, sizeof a->result.detail, "the agent was stopped: this node knew no leader");
+                text_set(a->result.detail, sizeof a->result.detail, "it was stopped: this node knew no leader");
             log_end(a, now_us);
         }
     }
@@ -292,7 +300,7 @@ void runner_follow(struct runner *r, const struct state *s, int64_t now_us)
         free(a->with);
         free(a);
     }
-    if (!r->closing && !r->halted)
+    if (!r->closing && !r->halted && !r->was_away)
         begin_assigned(r, s, now_us);
 }
 

@@ -41,3 +41,25 @@ def stall_in_turn(stage: Stage, seconds: float) -> None:
         send(signal.SIGCONT, [child.pid])
         time.sleep(BETWEEN_STALLS_S)
         turn += 1
+
+
+@scenario(isolated=True)
+def a_node_that_wakes_begins_no_step_of_an_aborted_runbook(stage: Stage) -> None:
+    """The assignment waits in its socket, and the abort has not reached it."""
+    lab, c, b = stage.lab, stage.lab.node("site-c"), stage.lab.node("site-b")
+    with lab.services_file.open("a", encoding="utf-8") as file:
+        file.write("    runbooks: [ { runbook: chore, steps: [ { step: late, action: wait, with: { for: 10ms } } ] } ]\n")
+    c.ctl_text("apply", "-f", str(lab.services_file))
+    lab.await_leader_at(lambda leader: leader == "c1")
+    assert b.child is not None
+    send(signal.SIGSTOP, [b.child.pid])
+    operation = c.ctl("run", "chore", "--site", "site-b", "--no-wait")["operation"]
+    time.sleep(STALL_S)
+    lab.network.cut("site-b")
+    c.ctl_text("abort", str(operation))
+    send(signal.SIGCONT, [b.child.pid])
+    time.sleep(STALL_S)
+    lab.network.heal()
+    lab.await_ready()
+    stage.expect("step=late" not in b.log.read_text(encoding="utf-8"), "the step was not begun")
+    stage.expect("is done" in c.ctl_text("run", "chore", "--site", "site-b", timeout_s=60), "the node takes new steps")

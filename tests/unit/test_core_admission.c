@@ -74,6 +74,7 @@ TEST_ON(every_command_has_a_sender_and_nobody_else_may_send_it, struct core *k)
             assert_int_equal(judge_from(k, NODE_A, &err), STATUS_REFUSED);
             assert_non_null(strstr(err.text, "it speaks for node 12, which did not send it"));
             break;
+        case BY_MEMBER:
         case BY_PERSON:
             core_command(k, kind)->operation_start.kind =
                 kind == COMMAND_OPERATION_START ? OPERATION_PROMOTE : OPERATION_FAILOVER;

@@ -466,4 +466,28 @@ TEST_ON(the_runner_is_cut_off_after_three_election_timeouts_without_a_leader, st
     n.leader_known_us--;
     node_turn(&n);
     assert_true(n.runner.cut_off);
+    assert_false(n.runner.given_up);
+    n.leader_known_us = one_hour_us(NULL) - 15001000;
+    node_turn(&n);
+    assert_true(n.runner.given_up);
+}
+
+TEST_ON(a_node_that_stood_still_or_is_cut_off_was_away, struct core *k)
+{
+    static struct node n = { .ports.now_us = one_hour_us, .acts_from = 1 };
+
+    n.state = &k->state;
+    n.leader_known_us = n.absence.turn_us = one_hour_us(NULL);
+    node_turn(&n);
+    assert_false(n.runner.was_away);
+    n.absence.turn_us -= 1000001;
+    assert_true(node_was_away(&n)); /* before any turn */
+    node_turn(&n);
+    node_turn(&n);
+    assert_true(n.runner.was_away);
+    n.absence.back_from = k->state.applied_index;
+    assert_false(node_was_away(&n));
+    n.leader_known_us = 0;
+    node_turn(&n);
+    assert_true(n.runner.was_away);
 }

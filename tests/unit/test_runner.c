@@ -524,6 +524,22 @@ TEST(closing_cancels_waits_and_submits_no_more)
     assert_int_equal(w->submission_count, 1);
 }
 
+TEST(a_node_that_is_given_up_stops_its_takeover_but_no_runbook)
+{
+    add_run(0, STEP_TAKEOVER, 1, SELF, RUN_ASSIGNED);
+    add_run(0, STEP_TAKEOVER, 1, SELF, RUN_ASSIGNED);
+    w->runner.deadline_ms = 60000;
+    w->runner.cut_off = true;
+    follow();
+    w->begun[1]->takeover = TAKEOVER_MAX;
+    follow();
+    assert_int_equal(w->cancel_count, 0);
+    w->runner.given_up = true;
+    follow();
+    assert_int_equal(w->cancel_count, 1);
+    assert_false(w->begun[1]->cancelled);
+}
+
 TEST(a_node_that_is_cut_off_stops_its_fence_agent_and_nothing_else)
 {
     add_run(0, STEP_SWITCH_OFF, 1, SELF, RUN_ASSIGNED);
