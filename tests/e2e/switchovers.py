@@ -255,7 +255,7 @@ def a_planned_move_waits_while_the_application_could_not_follow(stage: Stage) ->
     (lab.b.directory / "appctl").chmod(0o755)
     stage.moved(PATIENCE_S)
     stage.counts(lost=0)
-    followed_as_it_was(stage, "site-a")
+    await_whole(stage, "site-a")
     with lab.services_file.open("a", encoding="utf-8") as file:
         for name, then in (("first", "retry"), ("optional", "continue"), ("last", "retry")):
             file.write(f"      - {{ step: {name}, action: run, on_failure: {then}, with: {{ program: unlisted }} }}\n")
