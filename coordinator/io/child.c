@@ -173,7 +173,7 @@ static void conclude(struct child *c, int supervisor_signal)
                   TEXT_SHORT(c->program, 200), strerror(number), number);
     } else if ((number = control_said(c, "exited")) >= 0) {
         c->result.exit_code = number;
-    } else if ((number = control_said(c, "signaled")) >= 0) {
+    } else if ((number = control_said(c, "signaled")) >= 0 && control_said(c, "stuck") < 0) {
         error_set(&c->err, STATUS_FAILED, "%s was ended by signal %d (%s)", TEXT_SHORT(c->program, 200), number,
                   strsignal(number));
     } else if (control_said(c, "stuck") >= 0) {

@@ -5,7 +5,7 @@
  *
  * Happy path: the program exits, its exit code is passed through, what it left in the background lives on. Otherwise: SIGTERM to its
  * group and to every descendant (orphans become ours, PR_SET_CHILD_SUBREAPER), SIGKILL after the grace, until none is left.
- * Descriptor 3 is told, one line each: "started PID", "failed ERRNO", "exited CODE", "signaled NUMBER"; before a kill "deadline" or
+ * Descriptor 3 is told, one line each: "started PID", "failed ERRNO", "exited CODE"; before a kill "signaled NUMBER", "deadline" or
  * "canceled", and after it "gone" or "stuck".
  *
  * Nothing is reaped before the end: the program's zombie keeps its process group's number from being given to somebody else. */
@@ -205,11 +205,11 @@ static void pipes_release(void)
             (void)close(fd);
 }
 
-static void kill_begin(struct supervisor *s, const char *word, int exit_code)
+static void kill_begin(struct supervisor *s, const char *word, int number, int exit_code)
 {
     if (s->phase != PHASE_RUNNING)
         return;
-    tell(word, -1);
+    tell(word, number);
     s->exit_code = exit_code;
     s->phase = PHASE_TERM;
     s->deadline_us = clock_now_us() + (int64_t)s->grace_ms * 1000;
@@ -219,8 +219,8 @@ static void kill_begin(struct supervisor *s, const char *word, int exit_code)
     (void)group_signal(s, SIGCONT); /* a stopped process cannot answer SIGTERM */
 }
 
-/* Exits when the program has ended by itself. */
-static void exit_check(const struct supervisor *s)
+/* Exits when the program has ended by itself. One that was killed, by the OOM killer for example, leaves children that would run beside the next attempt. */
+static void exit_check(struct supervisor *s)
 {
     siginfo_t info = { .si_pid = 0 };
 
@@ -231,8 +231,7 @@ static void exit_check(const struct supervisor *s)
         tell("exited", info.si_status);
         leave(info.si_status);
     }
-    tell("signaled", info.si_status);
-    leave(128 + info.si_status);
+    kill_begin(s, "signaled", info.si_status, 128 + info.si_status);
 }
 
 static void kill_step(struct supervisor *s)
@@ -267,7 +266,7 @@ static void on_signal(struct supervisor *s)
 
     while (read(s->signal_fd, &info, sizeof info) == (ssize_t)sizeof info)
         if (info.ssi_signo != SIGCHLD)
-            kill_begin(s, "canceled", EXIT_CANCELED);
+            kill_begin(s, "canceled", -1, EXIT_CANCELED);
 }
 
 static void on_exec(struct supervisor *s)
@@ -289,7 +288,7 @@ static void on_control(struct supervisor *s)
     ssize_t n = read(CONTROL_FD, &word, 1);
 
     if (n >= 0 || (errno != EINTR && errno != EAGAIN))
-        kill_begin(s, "canceled", EXIT_CANCELED); /* asked for, or coordd is gone */
+        kill_begin(s, "canceled", -1, EXIT_CANCELED); /* asked for, or coordd is gone */
 }
 
 static _Noreturn void supervise(struct supervisor *s)
@@ -311,7 +310,7 @@ static _Noreturn void supervise(struct supervisor *s)
         if (ready > 0 && fds[2].revents != 0)
             on_control(s);
         if (s->phase == PHASE_RUNNING && clock_now_us() >= s->deadline_us)
-            kill_begin(s, "deadline", EXIT_DEADLINE);
+            kill_begin(s, "deadline", -1, EXIT_DEADLINE);
         if (s->phase != PHASE_RUNNING)
             kill_step(s);
     }

@@ -245,7 +245,8 @@ TEST(death_by_a_signal_is_a_failure)
 {
     struct outcome o;
 
-    run_shell(&o, "kill -SEGV $$", WAIT_MS);
+    run_shell(&o, "sleep 600 & echo $! > $1/survivor; kill -SEGV $$", WAIT_MS);
+    assert_false(alive(pid_from("survivor")));
     assert_int_equal(o.err.status, STATUS_FAILED);
     assert_non_null(strstr(o.err.text, strsignal(SIGSEGV)));
     assert_int_equal(o.result.exit_code, -1);
