@@ -215,7 +215,12 @@ static void on_ended(struct attempt *a, const struct error *err)
 {
     struct redis_keys *keys = a->with; /* the attempt's own copy */
 
-    if (keys->command == REDIS_NOT_EMPTY || keys->command == REDIS_STALE_NOT_EMPTY) {
+    if (err != NULL && (strstr(err->text, "NOAUTH") != NULL || strstr(err->text, "'AUTH'") != NULL) &&
+        strstr(err->text, "WRONGPASS") == NULL) {
+        /* A server that does not know AUTH quotes the password. */
+        step_end_failed(a, "Redis takes no login by secret %s: check its password, and that AUTH is not renamed",
+                        keys->login);
+    } else if (keys->command == REDIS_NOT_EMPTY || keys->command == REDIS_STALE_NOT_EMPTY) {
         on_emptiness(a, keys, err != NULL ? err->text : NULL);
     } else if (err != NULL) {
         step_end_failed(a, "%s", err->text);

@@ -382,11 +382,13 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
     try_next(h);
 }
 
-static bool has_at_behind_host(const char *url)
+/* An HTTP URL without a login may have an @ in its path, as the hooks of Teams do. */
+static bool has_at_behind_host(const struct http_request *request)
 {
-    const char *rest = strstr(url, "://");
+    const char *rest = strstr(request->url, "://");
+    const char *path = rest != NULL ? rest + 3 + strcspn(rest + 3, "/?#") : "";
 
-    return rest != NULL && strchr(rest + 3 + strcspn(rest + 3, "/?#"), '@') != NULL;
+    return strchr(path, '@') != NULL && (request->mail != NULL || strchr(request->url, '@') < path);
 }
 
 /* Fills host, port and label. */
@@ -401,7 +403,7 @@ static enum status url_read(struct http *h, const struct http_request *request)
     ASSERT(h->url != NULL);
     failed = curl_url_set(h->url, CURLUPART_URL, request->url, 0);
     /* A part of such a password would be taken for the host, which is named in messages. */
-    if (failed == CURLUE_OK && request->mail != NULL && has_at_behind_host(request->url))
+    if (failed == CURLUE_OK && has_at_behind_host(request))
         failed = CURLUE_BAD_LOGIN;
     if (failed != CURLUE_OK)
         return error_set(&h->err, STATUS_INVALID,

@@ -133,6 +133,18 @@ static enum status parse_failed(const char *message, struct error *err)
                      "conninfo: expected libpq's keywords: \"host=/run/postgresql port=5432 user=coord\"");
 }
 
+/* After an empty value, or a comma in place of a blank, libpq takes the password for a part of the user's name, and the server's error quotes that name. */
+static enum status values_check(const PQconninfoOption *parsed, struct error *err)
+{
+    for (const PQconninfoOption *o = parsed; o->keyword != NULL; o++)
+        if (o->val != NULL && !text_has_word("password sslpassword options", o->keyword) &&
+            strstr(o->val, "password=") != NULL)
+            return error_set(err, STATUS_INVALID,
+                             "the value of %s runs into the password: give it a value, followed by a blank",
+                             o->keyword);
+    return STATUS_OK;
+}
+
 enum status pg_keywords_parse(struct pg_keywords *k, const char *conninfo, const char *options, struct error *err)
 {
     char *message = NULL;
@@ -146,7 +158,8 @@ enum status pg_keywords_parse(struct pg_keywords *k, const char *conninfo, const
         PQfreemem(message);
         return err->status;
     }
-    if (hosts_check(k->parsed, err) != STATUS_OK || options_join(k, options, err) != STATUS_OK) {
+    if (values_check(k->parsed, err) != STATUS_OK || hosts_check(k->parsed, err) != STATUS_OK ||
+        options_join(k, options, err) != STATUS_OK) {
         pg_keywords_free(k);
         return err->status;
     }

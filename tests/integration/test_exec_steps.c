@@ -359,6 +359,7 @@ static void sql_says_nothing_of_a_secret_that_is_no_login(void **state)
     sql_step("hmac-sha256:coord:c2VjcmV0LXNlY3JldA==", SQL("SELECT 1"), false,
              "secret login: expected one line like host=/run/postgresql dbname=app user=NAME password=...");
     assert_null(strstr(last.result.detail, "c2VjcmV0"));
+    sql_step("host=/tmp user= password=c2VjcmV0", SQL("SELECT 1"), false, "secret login: expected one line");
     allowed_here.secret_count = 0;
     must_fail(node_b, STEP_TAKEOVER, SITE_B, "this host lists no secret login: add - { name: login, from: ");
 }

@@ -146,6 +146,7 @@ class Notify(unittest.TestCase):
             said = self.do(f"smtp://coord:top@hidden{sign}x@127.0.0.1:1", **MAIL)[1]
             self.assertIn("the URL is not usable", said)
             self.assertNotIn("hidden", said)
+            self.assertIn("the URL is not usable", self.do(f"http://coord:top@hidden{sign}x@127.0.0.1:1/")[1])
 
     def test_one_incident_is_opened_and_resolved_however_often_it_is_tried(self) -> None:
         there = self.receivers()

@@ -174,6 +174,12 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
         self.start(f"tls-port {port}\ntls-cert-file {pair}.crt\ntls-key-file {pair}\ntls-auth-clients no\ntls-ca-cert-file {pair}.crt")
         self.assertIn("certificate verify failed", self.do("ping", self.url(port).replace("redis:", "rediss:"))[1])
 
+    def test_a_server_that_quotes_the_password_is_not_repeated(self) -> None:
+        port = free_port()
+        self.servers.append(subprocess.Popen(["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--requirepass", "x", "--rename-command", "AUTH", "OTHER"],
+                                             cwd=self.directory.name, stdout=subprocess.DEVNULL))
+        self.wait(lambda: "AUTH is not renamed" in self.do("ping", self.url(port))[1])
+
     def test_a_password_without_a_user_is_no_argument(self) -> None:
         program = Path(self.directory.name) / "redis-cli"
         program.write_text('#!/bin/sh\necho "$@"; exit 1\n', encoding="utf-8")
