@@ -194,8 +194,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
                  svc->paused ? "unless somebody works on that server, " : "", svc->config.name, then);
     else if (may_lose_writes && !silence)
         api_way_out(out, "start PostgreSQL and coordd at %s; or, %s: coordctl promote %s -s %s", primary,
-                    svc->partner.in_sync && svc->partner.site == target ? "with no acknowledged write lost"
-                                                                        : "to accept a loss",
+                    partner_holds_all(s, svc) && svc->partner.site == target ? "with no acknowledged write lost"
+                                                                             : "to accept a loss",
                     to, svc->config.name);
     else
         text_add(out->way_out, sizeof out->way_out, "coordctl promote %s -s %s%s", to, svc->config.name,

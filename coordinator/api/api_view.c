@@ -346,7 +346,7 @@ static struct json_t *view_replication(const struct state *s, const struct servi
 
     json_put_text(o, "mode", replication_words[svc->config.replication]);
     put_site(o, "partner", s, svc->partner.site);
-    json_put_bool(o, "in_sync", svc->partner.in_sync);
+    json_put_bool(o, "in_sync", partner_holds_all(s, svc));
     json_put_bool(o, "commits_wait", partner_strict(svc) && !svc->partner.in_sync);
     return o;
 }

@@ -1,5 +1,7 @@
 #include "core/certificate.h"
 
+#include <inttypes.h>
+
 #include "base/check.h"
 #include "core/partner.h"
 
@@ -43,6 +45,9 @@ static struct judgement partner_is_severed(const struct step_success *in)
 
     if (!partner_is_severed_by(in->svc, in->run))
         return (struct judgement){ .proves = false };
+    if (mark_branched(&in->svc->mark, holds->timeline)) /* its position is one in another history */
+        return (struct judgement){ .refused = phrase_of(PHRASE_BRANCHED, "%s\t%" PRIu32,
+                                                        state_site_name(in->state, in->run->site), holds->timeline) };
     if (holds->timeline < in->svc->mark.timeline || holds->replayed_lsn < in->svc->partner.confirmed_lsn)
         return (struct judgement){ .refused = phrase_of(PHRASE_HOLDS_LESS, "") };
     return (struct judgement){ .proves = true };

@@ -188,7 +188,7 @@ static struct phrase failure_of(const struct state *s, const struct service *svc
 static void widen_gap(struct position *p, const struct mark *mark)
 {
     /* Its WAL has gone another way, so being ahead says nothing. */
-    if (p->timeline < mark->timeline && p->lsn >= mark->lsn && p->gap_bytes == 0)
+    if (mark_branched(mark, p->timeline) || (p->timeline < mark->timeline && p->lsn >= mark->lsn && p->gap_bytes == 0))
         p->gap_known = false;
     if (p->timeline > mark->timeline || mark->lsn <= p->lsn)
         return;

@@ -311,6 +311,11 @@ static bool target_may_lack_writes(const struct question *q)
                 target_name(q));
         return true;
     }
+    if (standby_branched(q->s, q->svc, q->target)) {
+        because(q, PHRASE_BRANCHED, "%s\t%" PRIu32, target_name(q),
+                service_own_opinion(q->s, q->svc, q->target)->later_timeline);
+        return true;
+    }
     if (returns && !partner_forbids(q->svc, q->target))
         because(q, PHRASE_PRIMARY_RETURNS, "");
     else if (q->svc->partner.in_sync)

@@ -15,6 +15,11 @@ bool partner_fences(const struct service *svc)
            op->to == svc->partner.site && ((op->overrides >> GATE_GAP) & 1u) == 0;
 }
 
+bool partner_holds_all(const struct state *s, const struct service *svc)
+{
+    return svc->partner.in_sync && !standby_branched(s, svc, svc->partner.site);
+}
+
 static bool obeys(const struct service *svc, const struct enforcement *report)
 {
     return report->partner.order == svc->partner.order && report->partner.required;

@@ -51,6 +51,8 @@ static inline bool partner_is_severed_by(const struct service *svc, const struct
     return run->step == STEP_SEVER && run->site == svc->partner.site && partner_fences(svc);
 }
 
+/* For people: the partner has confirmed every acknowledged write, and is not known to have dropped any since. */
+bool partner_holds_all(const struct state *s, const struct service *svc);
 /* A guard with this report must not be opened: it could acknowledge a write without the partner. */
 bool partner_ignored(const struct service *svc, const struct enforcement *report);
 /* The partner has failed and writes wait for it, but no renewal can say so. */

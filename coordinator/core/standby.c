@@ -143,3 +143,10 @@ site_id standby_unproven(const struct state *s, const struct service *svc)
     }
     return SITE_NONE;
 }
+
+bool standby_branched(const struct state *s, const struct service *svc, site_id site)
+{
+    const struct opinion *own = site < SITES_MAX ? service_own_opinion(s, svc, site) : NULL;
+
+    return own != NULL && own->role != ROLE_PRIMARY && mark_branched(&svc->mark, own->later_timeline);
+}

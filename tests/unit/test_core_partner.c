@@ -111,6 +111,15 @@ TEST_ON(an_older_copy_in_the_partners_place_proves_nothing, struct core *k)
     assert_false(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
 }
 
+TEST_ON(a_position_on_a_later_timeline_proves_nothing, struct core *k)
+{
+    const struct partner *partner = in_sync(k, REPLICATION_SYNC);
+
+    fail_over(k);
+    assert_accepted(core_severed(k, B, 2, partner->confirmed_lsn + 0x1000), k);
+    assert_false(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
+}
+
 TEST_ON(a_position_on_an_older_timeline_proves_nothing, struct core *k)
 {
     const struct partner *partner;
