@@ -376,6 +376,13 @@ fork_segment() { # DIRECTORY
     segment "$(number "$begin")" "$(control "$1" 'Bytes per WAL segment')"
 }
 
+# The old timeline's segment at the fork must not be archived later: the archive may have another server's version of it. Nor does any restore need it.
+spare_fork_segment() { # DIRECTORY
+    local name
+    name=$(printf %08X "${parts[0]%% *}")$(fork_segment "$1")
+    [[ ! -e $1/pg_wal/$name ]] || touch "$1/pg_wal/archive_status/$name.done"
+}
+
 # A rewind removes the segments that still wait for the archive, and so does a standby. The new primary archives only from the segment on in which the histories parted.
 save_unarchived() {
     local name status fork mode waiting=()
@@ -615,9 +622,7 @@ rewind_keeping_wal() {
         [[ ! -e $begun/wal/.status/${file##*/}.done || ! -e $written/pg_wal/${file##*/} || -e $written/pg_wal/archive_status/${file##*/}.ready ]] ||
             touch "$written/pg_wal/archive_status/${file##*/}.done"
     done
-    # Nor may the old timeline's segment at the fork be archived: the archive may have this server's version, and this is now the new primary's.
-    file=$(printf %08X "${parts[0]%% *}")$fork
-    [[ ! -e $written/pg_wal/$file ]] || touch "$written/pg_wal/archive_status/$file.done"
+    spare_fork_segment "$written"
     sync "$written/pg_wal/"{,archive_status}
     rm -r "$begun/wal"
 }
@@ -773,6 +778,7 @@ if is_standby; then
 elif [ -d "$data" ] && has_nothing_of_its_own; then
     how='not rewound: it had nothing of its own'
     save_unarchived
+    spare_fork_segment "$data"
     drop_slots
     follow_primary "$data"
 elif [ -d "$data" ]; then
@@ -799,6 +805,7 @@ elif [ -d "$data" ]; then
                 copy_anew "$written"
             fi
         else
+            spare_fork_segment "$data"
             drop_slots
             follow_primary "$data"
         fi

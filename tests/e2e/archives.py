@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import shutil
 
+from tests.e2e.rejoins import await_whole
 from tests.e2e.scenario import Stage, scenario
 from tests.e2e.wrong_servers import QUIET, await_obstacle, copy_of
 
@@ -48,3 +49,41 @@ def status_warns_of_a_primary_whose_archive_command_fails_or_tests_too_late(stag
     primary.execute("SELECT pg_reload_conf()")
     lab.until(lambda: primary.execute("SELECT pg_switch_wal()") and primary.execute("SELECT last_failed_time > now() - interval '1 s' FROM pg_stat_archiver")[0][0], 30, "a failure")
     lab.until(lambda: "app at site-a: WAL does not reach the backups" in str(lab.node("site-a").status()), 30, "its warning")
+
+
+@scenario(timing=QUIET, restarts=True, rejoins=True)
+def status_warns_of_wal_that_a_move_has_kept_from_the_archive_and_of_no_other(stage: Stage) -> None:
+    lab, c, old = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-a")
+    saved, away = old.data_dir.with_suffix(".lost") / "unarchived", lab.make_directory("archive") / "away"
+    for server in (lab.server("site-b"), old):
+        for setting in ("archive_mode = on", f"archive_command = 'test ! -e {away}'"):
+            server.execute(f"ALTER SYSTEM SET {setting}")
+        server.stop()
+        server.start()
+    lab.await_ready()
+    for to, left in (("site-b", "site-a"), ("site-a", "site-b")) * 2:
+        lab.until(lambda site=to: c.ctl_text("switchover", site, timeout_s=90), 120, f"the move to {to}")
+        await_whole(stage, left)
+    stage.expect(not saved.exists(), "nothing is saved while the archive works")
+    away.touch()
+    c.ctl_text("switchover", "site-b", timeout_s=90)
+    away.unlink()
+    lab.until(lambda: str(saved) in str(lab.node("site-a").status()), 60, "the warning")
+    shutil.rmtree(saved)
+    lab.until(lambda: "unarchived" not in str(lab.node("site-a").status()), 60, "its end")
+
+
+@scenario(timing=QUIET)
+def a_partner_that_has_branched_off_is_not_said_to_hold_every_write(stage: Stage) -> None:
+    """A promotion by hand stands in for a restored copy's timeline, which the standby has found in the archive."""
+    lab, c, standby = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-b")
+    lab.replicate("sync_degradable")
+    lab.a.kill_postgres()
+    standby.execute("SELECT pg_promote()")
+    standby.stop()
+    (standby.data_dir / "standby.signal").touch()
+    standby.start()
+    lab.until(lambda: not c.service()["replication"]["in_sync"], 60, "status no longer vouches for the partner")
+    lab.until(lambda: "--force=ready,gap " in stage.ctl_refused("site-c", "promote", "site-b"), 60, "a loss must be accepted")
+    c.ctl_text("promote", "site-b", "--force=ready,gap", "--reason", "nothing else is left", "--confirm", "app", timeout_s=60)
+    stage.expect(c.ctl("report", str(stage.operations()[0]["id"]))["lost_bytes"] is None, "the report calls the loss unknown")
