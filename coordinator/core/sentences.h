@@ -238,7 +238,7 @@
     X(PHRASE_ONLY_OLD_ANSWERS, "only_old_answers", "{from} answers, and {to} does not") \
     X(PHRASE_IN_VAIN, "in_vain", "{site} still answers, and the operation has waited {seconds} s for {what}") \
     X(PHRASE_REFUSED_TOO_LONG, "refused_too_long", "writes were refused for {seconds} s, and the switchover was still waiting for {what}") \
-    X(PHRASE_HOUR_OVER, "hour_over", "the time of the scheduled drill is over, and its early steps have not ended") \
+    X(PHRASE_HOUR_OVER, "hour_over", "the time of the scheduled drill is over, and its move is still being prepared") \
     X(PHRASE_NOT_PREPARED, "not_prepared", "{site} is not ready for it: {detail}") \
     X(PHRASE_FENCER_SILENT, "fencer_silent", "the node beside {site} does not answer") \
     X(PHRASE_CHECKER_SILENT, "checker_silent", "a node that the check needs is not in contact") \

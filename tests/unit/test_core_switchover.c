@@ -2,6 +2,7 @@
 #include "core_leader_fixture.h"
 
 #include "core/rejoin.h"
+#include "core/stand_down.h"
 #include "core/switchover.h"
 
 AROUND_EACH_TEST(leader_setup, core_teardown);
@@ -150,6 +151,16 @@ TEST_ON(a_check_that_keeps_failing_ends_it_after_30_tries, struct core *k)
     }
     assert_true(undone(k, "site-b is not ready for it: it did not work"));
     assert_accepted(core_renew(k, true), k);
+}
+
+TEST_ON(after_skipped_checks_the_old_site_stands_down_only_when_a_person_says_so, struct core *k)
+{
+    strcpy(core_app(k)->config.on_leave, "leave");
+    finish(k);
+    assert_int_equal(core_app(k)->leave_due, 1u << A);
+    core_operation(k)->runs[core_run(k, STEP_CHECK_SITE, B)].state = RUN_SKIPPED;
+    stand_down_operation_ended(core_app(k));
+    assert_int_equal(core_app(k)->leave_due, 0);
 }
 
 TEST_ON(writes_go_on_until_the_target_has_caught_up_or_has_failed_to, struct core *k)
