@@ -34,14 +34,17 @@ static const char *const commands[] = { "promote", "ping", "flush", "follow", NU
 #define INFO_HAS(pattern) "tostring(redis.pcall('INFO')):find('" pattern "')"
 #define FAIL_IF(condition, why) "if " condition " then return {err='" why "'} end "
 #define NO_CLUSTER FAIL_IF(INFO_HAS("cluster_enabled:1"), "this is a Redis Cluster")
+#define READS_INFO FAIL_IF("redis.pcall('INFO').err", "NOPERM for INFO")
 #define NEVER_LINKED INFO_HAS("since_seconds:%-1")
 #define HAS_COPY FAIL_IF(NEVER_LINKED, "no link to its primary since its start")
 #define EMPTY "has no copy" /* a replica that has loaded its own dump has one */
-#define NOT_EMPTY FAIL_IF(NEVER_LINKED " and not " INFO_HAS(":keys="), EMPTY)
-#define NO_EVAL NEVER_LINKED /* "unknown command" quotes the script, and only the end of so long an error is kept */
+#define NOT_EMPTY READS_INFO FAIL_IF(NEVER_LINKED " and not " INFO_HAS(":keys="), EMPTY)
+#define NO_EVAL "redis.pcall(" /* "unknown command" quotes the script; only the end of that error is kept */
 #define AT_STALE "#!lua flags=allow-stale,no-writes\n" /* for replica-serve-stale-data no, since Redis 7.0 */
 #define LEADS FAIL_IF(INFO_HAS("role:slave"), "Redis is a replica here, and takes no writes")
-#define LINKED FAIL_IF(INFO_HAS("link_status:down"), "Redis does not reach its primary")
+#define LINKED                                                                                                         \
+    FAIL_IF(INFO_HAS("link_status:down"), "Redis does not reach its primary. If that has died, move before you start " \
+                                          "it: an empty one would wipe this copy")
 #define FOLLOWS FAIL_IF(INFO_HAS("role:master"), "Redis follows no other, so a move would bring old data")
 _Static_assert(sizeof NO_CLUSTER HAS_COPY <= ALLOWED_WORD_MAX_BYTES &&
                    sizeof AT_STALE NOT_EMPTY <= ALLOWED_WORD_MAX_BYTES,
@@ -74,7 +77,7 @@ static const struct {
     [REDIS_HAS_COPY] = { "INFO", { "EVAL", NO_CLUSTER HAS_COPY, "0" }, REDIS_MAY_REPLICATE },
     [REDIS_MAY_FLUSH] = { "SELECT, and the right to FLUSHDB", .words = { "EVAL", MAY("'FLUSHDB'"), "0" } },
     [REDIS_MAY_REPLICATE] = { "INFO, and the right to REPLICAOF",
-                              .words = { "EVAL", MAY("'REPLICAOF','NO','ONE'"), "0" } },
+                              .words = { "EVAL", READS_INFO MAY("'REPLICAOF','NO','ONE'"), "0" } },
 };
 
 struct redis_keys {

@@ -93,6 +93,12 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
             self.assertIn("did not tell whether it is empty", self.do("promote", self.url(port))[1])
             self.assertIn("role:master", self.ask(port, "INFO"))
 
+    def test_a_user_who_may_not_read_info_fails_the_check_and_promotes_with_a_remark(self) -> None:
+        self.assertEqual(self.ask(self.replica, "ACL", "SETUSER", USER, "-info"), "OK")
+        with mock.patch.dict(os.environ, RUN_ACTION_CHECK="1"):
+            self.assertIn("NOPERM for INFO", self.do("promote", self.url(self.replica))[1])
+        self.assertIn("did not tell whether it is empty", self.do("promote", self.url(self.replica))[1])
+
     def test_a_check_finds_a_server_in_the_wrong_role_for_its_site(self) -> None:
         with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-b"):
             self.assertTrue(self.do("promote", self.url(self.primary))[0])
