@@ -162,13 +162,13 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
 
     if (secret != NULL)
         text_set(out, capacity_bytes, "after a restart, %s could not probe %s: %s", daemon_name(d), name, secret);
+    else if (guard != NULL && guard->remark[0] != '\0')
+        text_set(out, capacity_bytes, "%s at %s: %s", name, d->config->site, guard->remark);
     else if (guard != NULL && guard->volumes_found.unarchived)
         text_set(out, capacity_bytes,
                  "the backups of %s lack WAL from before a move. Archive the files in %s.lost/unarchived at %s, or "
                  "take a new base backup; then delete that directory",
                  name, d->config->local[guard - d->guards].data_dir, d->config->site);
-    else if (guard != NULL && guard->remark[0] != '\0')
-        text_set(out, capacity_bytes, "%s at %s: %s", name, d->config->site, guard->remark);
     else if (prober_unlike_primary(d->prober, service, own, unlike, sizeof unlike))
         text_set(out, capacity_bytes, "after a move to %s, %s %s", d->config->site, name, unlike);
     else if (d->remote_file != NULL)
