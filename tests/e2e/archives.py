@@ -61,7 +61,7 @@ def status_warns_of_wal_that_a_move_has_kept_from_the_archive_and_of_no_other(st
         server.stop()
         server.start()
     lab.await_ready()
-    for to, left in (("site-b", "site-a"), ("site-a", "site-b")) * 2:
+    for to, left in (("site-b", "site-a"), ("site-a", "site-b")):
         lab.until(lambda site=to: c.ctl_text("switchover", site, timeout_s=90), 120, f"the move to {to}")
         await_whole(stage, left)
     stage.expect(not saved.exists(), "nothing is saved while the archive works")

@@ -484,6 +484,8 @@ static void fence_of_a_stopped_server_proves_it_stopped(void **state)
     assert_string_equal(must_succeed(node_a, STEP_FENCE, SITE_A)->detail, "epoch 4: instance 0000000000000077 stopped");
     pg_server_start(&primary, true);
     assert_false(write_is_acknowledged(&primary, "INSERT INTO t VALUES (5)"));
+    assert_int_equal(must_succeed(node_a, STEP_FENCE, SITE_A)->position.lsn, /* not the WAL since its start */
+                     strtoull(pg_server_sql(&primary, "SHOW lease_guard.held"), NULL, 10));
     *lease = was;
 }
 

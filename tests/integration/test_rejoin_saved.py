@@ -209,6 +209,14 @@ class SavedTest(Pair):
         fork = max(name for name in os.listdir(f"{self.old.data}/pg_wal") if len(name) == 24 and name.startswith("00000001"))
         self.assertIn(f"{fork}.done", os.listdir(f"{self.old.data}/pg_wal/archive_status"))
 
+    def test_the_segment_of_the_fork_is_not_left_for_a_later_rejoin_to_save(self):
+        """A server that finds the new history in the archive never streams its old timeline, which would mark that segment."""
+        self.part(lost=False)
+        self.old.configure({"restore_command": f"'test %f = 00000002.history && cp {self.new.data}/pg_wal/%f %p'"})
+        fork = run("pg_controldata", "-D", self.old.data).stdout.split("REDO WAL file:")[1].split()[0]
+        self.assertIn("not rewound", self.rejoin().stdout)
+        self.assertIn(f"{fork}.done", os.listdir(f"{self.old.data}/pg_wal/archive_status"))
+
     def test_what_it_writes_after_a_try_is_saved_too(self):
         self.part()
         self.assertNotEqual(self.rejoin(pg_rewind="echo connection to server at b1 failed >&2; exit 1").returncode, 0)
