@@ -66,12 +66,13 @@ void daemon_say_missing(struct daemon *d)
     d->missing_said = s->config_version;
 }
 
-/* A node that still applies its old log would tell of outages that are long over. */
+/* A node that still applies its old log, or has just woken, would tell of outages that are long over. */
 static bool leads(void *ctx, int64_t *now_ms)
 {
     struct daemon *d = ctx;
 
-    if (!d->node.leader.leading || !node_acts(&d->node) || !node_may_stamp(&d->node) || d->closing)
+    if (!d->node.leader.leading || !node_acts(&d->node) || !node_may_stamp(&d->node) || d->closing ||
+        node_was_away(&d->node))
         return false;
     *now_ms = node_stamp_ms(&d->node);
     return true;

@@ -162,13 +162,13 @@ void holder_ask_now(struct holder *h, service_id service)
 }
 
 /* Sets the guard's bypass by the applied state. Bypass begins only after the log entry that allows it, and ends before a renewal reports enforcement. Only the
- * primary's site gets a bypass. */
+ * primary's site gets a bypass. It has no deadline, so it does not begin on an old state: a person may have stopped the server since, and vouched for that. */
 static void follow_enforcement(struct holder *h, const struct service *svc, service_id service, site_id site,
                                const struct holder_guard *guard)
 {
     bool bypass = !service_enforced(svc) && (holds(h, svc, site) || may_ask(svc, site));
 
-    if (bypass != guard->bypass)
+    if (bypass != guard->bypass && (!bypass || h->ops.is_current(h->ops.ctx)))
         h->ops.guard.bypass(h->ops.guard.ctx, service, bypass, guard->instance, svc->lease.epoch);
 }
 

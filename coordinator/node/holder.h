@@ -54,6 +54,7 @@ struct holder_ops {
     void (*opened)(void *ctx, service_id service);  /* the guard was told to open */
     void (*deposed)(void *ctx, service_id service); /* the guard is about to be told to close another site's epoch */
     void (*server_silent)(void *ctx, service_id service); /* the guard gave no answer */
+    bool (*is_current)(void *ctx);                        /* false: the applied state may be seconds or hours old */
     /* RENEW or GRANT into the log; the answer comes by holder_on_outcome(), later or never. */
     void (*submit)(void *ctx, service_id service, uint64_t token, const struct command *command);
     /* To another node, which may answer by holder_on_promise(), later or never. */

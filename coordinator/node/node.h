@@ -150,9 +150,10 @@ struct submission;
 
 /* The last time that this node stood still or was cut off (node_absence.c). */
 struct node_absence {
-    int64_t turn_us;    /* when the node last ran */
-    int64_t noticed_us; /* when it last found that it had been away */
-    int64_t asked_us;   /* when it last submitted an entry because of that */
+    int64_t turn_us;        /* when the node last ran */
+    int64_t wakes_until_us; /* for node_has_just_woken() */
+    int64_t noticed_us;     /* when it last found that it had been away */
+    int64_t asked_us;       /* when it last submitted an entry because of that */
     bool asking;
     uint64_t back_from; /* the index of such an entry; UINT64_MAX: none has come back since noticed_us */
 };

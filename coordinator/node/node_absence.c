@@ -17,6 +17,11 @@ bool node_was_away(const struct node *n)
     return stood_still(n) || n->state->applied_index < n->absence.back_from;
 }
 
+bool node_has_just_woken(const struct node *n)
+{
+    return stood_still(n) || (node_was_away(n) && node_now_us(n) < n->absence.wakes_until_us);
+}
+
 static void on_entered(void *ctx, enum status status, const struct outcome *outcome)
 {
     struct node *n = ctx;
@@ -34,6 +39,8 @@ void node_absence_follow(struct node *n, bool cut_off)
     int64_t now_us = node_now_us(n);
     struct command c;
 
+    if (stood_still(n))
+        a->wakes_until_us = now_us + DEADLINE_MS * 1000;
     if (stood_still(n) || (cut_off && node_acts(n))) {
         a->noticed_us = now_us;
         a->back_from = UINT64_MAX;

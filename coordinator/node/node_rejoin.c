@@ -17,7 +17,7 @@ static site_id own_site(const struct node *n)
 
 static const char *objection(const struct node *n, service_id service)
 {
-    if (!node_acts(n) || !node_knows_leader(n))
+    if (!node_acts(n) || !node_knows_leader(n) || node_was_away(n))
         return "this node does not know what the log says now";
     if (holder_obstacle(&n->holder, service) == OBSTACLE_UNKNOWN || holder_doubts(&n->holder, service))
         return "the server may be another service's";

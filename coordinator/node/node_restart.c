@@ -37,6 +37,8 @@ void node_server_silent(void *node, service_id service)
         n->services[service].rejoin >= REJOIN_ANNOUNCED ||
         holder_obstacle(&n->holder, service) == OBSTACLE_OTHER_SERVICE)
         return;
+    if (node_has_just_woken(n))
+        return; /* a person may have paused the service meanwhile, and stopped the server */
     n->ports.restart(n->ports.ctx, service, primary || switchover_returns_server(n->state, service, site));
 }
 

@@ -153,11 +153,13 @@ void node_saw_write(struct node *n, service_id service, site_id site, epoch_t ep
     if (!node_acts(n) || n->closing || svc->lease.site != site || svc->lease.epoch != epoch ||
         !lease_forbids_since(&svc->lease, looked_index) || !service_enforced(svc))
         return;
-    if (n->services[service].accused_epoch != epoch)
+    /* A node that has just woken may have missed a new lease. The log judges its sighting. */
+    if (n->services[service].accused_epoch != epoch && !node_has_just_woken(n)) {
         log_event(LOG_LEVEL_ERROR, "write_after_expiry", "service=%s site=%s epoch=%" PRIu64 " fix=%s",
                   svc->config.name, state_site_name(n->state, site), epoch,
                   "stop PostgreSQL there and look at its lease_guard: it is not enforced");
-    n->services[service].accused_epoch = epoch;
+        n->services[service].accused_epoch = epoch;
+    }
     command_clear(&c, COMMAND_SIGHTING);
     c.sighting = (struct command_sighting){ service, site, epoch, n->config.self, looked_index };
     node_submit(n, &c, REPORT_DEADLINE_MS, on_sighted, n);

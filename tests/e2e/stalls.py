@@ -1,13 +1,16 @@
 """A coordinator that stalls now and then causes no false alarm: on `region` timing nothing moves."""
 from __future__ import annotations
 
+import contextlib
 import signal
 import time
 
+from lab.coord import CtlError
 from lab.network import SITES
 from lab.processes import send
 from tests.e2e.network import goes_on
 from tests.e2e.scenario import Stage, scenario
+from tests.e2e.wrong_servers import refuses
 
 LONG_S, CUT_S = 300, 20
 STALL_S, BETWEEN_STALLS_S = 2, 3
@@ -63,3 +66,18 @@ def a_node_that_wakes_begins_no_step_of_an_aborted_runbook(stage: Stage) -> None
     lab.await_ready()
     stage.expect("step=late" not in b.log.read_text(encoding="utf-8"), "the step was not begun")
     stage.expect("is done" in c.ctl_text("run", "chore", "--site", "site-b", timeout_s=60), "the node takes new steps")
+
+
+@scenario(isolated=True)
+def a_node_that_was_cut_off_in_a_pause_opens_no_server_that_a_person_has_vouched_for(stage: Stage) -> None:
+    lab, c, old = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-a")
+    c.ctl_text("pause")
+    lab.network.cut("site-a")
+    old.stop()
+    with contextlib.suppress(CtlError):  # it warns that the primary does not answer
+        c.ctl_text("resume")
+    lab.until(lambda: "--fenced" in str(c.service()["way_out"]), 60, "the failover asks for a person's word")
+    lab.until(lambda: c.ctl_text("approve", str(stage.operations()[0]["id"]), "--fenced", "--reason", "it is stopped", "--confirm", "app"), 30, "that word")
+    lab.until(lambda: lab.try_write("site-b"), 60, "site-b takes writes")
+    old.start()
+    refuses(old, stage)

@@ -62,6 +62,12 @@ static void on_partner(void *ctx, service_id service, instance_id instance, uint
     e->on = required;
 }
 
+static bool is_current(void *ctx)
+{
+    (void)ctx;
+    return true;
+}
+
 static void on_news(void *ctx, service_id service)
 {
     (void)ctx;
@@ -107,6 +113,7 @@ void holder_begin(node_id self)
                                          .partner = on_partner },
                               .opened = on_news,
                               .deposed = on_news,
+                              .is_current = is_current,
                               .server_silent = on_silent,
                               .submit = on_submit,
                               .ask = on_ask };
