@@ -29,6 +29,7 @@ struct alert { /* at one receiver, for all services that name it */
 struct no_leader {
     struct http_client *http;
     const struct allowed *allowed;
+    const struct holder *holder;
     int64_t now_us;   /* of the last look */
     int64_t since_us; /* when `knows_leader` changed; 0: there was no look yet */
     bool knows_leader;
@@ -38,12 +39,13 @@ struct no_leader {
     struct alert alerts[ALERTS_MAX];
 };
 
-struct no_leader *no_leader_create(struct http_client *http, const struct allowed *allowed)
+struct no_leader *no_leader_create(struct http_client *http, const struct allowed *allowed, const struct holder *holder)
 {
     struct no_leader *n = step_memory(sizeof *n);
 
     n->http = http;
     n->allowed = allowed;
+    n->holder = holder;
     return n;
 }
 
@@ -83,10 +85,15 @@ static bool reaches_engineers(const struct notify_config *config)
            (config->receiver.kind != RECEIVER_STATUSPAGE && config->text[0] == '\0');
 }
 
+static bool needs_leader(const struct no_leader *n, const struct state *s, const struct service *svc)
+{
+    return svc->present && (service_enforced(svc) || n->holder->services[svc - s->services].bypass_withheld);
+}
+
 static void open_alerts(struct no_leader *n, const struct state *s, int64_t lasted_ms)
 {
     for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++)
-        for (unsigned i = 0; svc->present && service_enforced(svc) && i < svc->config.notify_count; i++)
+        for (unsigned i = 0; needs_leader(n, s, svc) && i < svc->config.notify_count; i++)
             if (reaches_engineers(&svc->config.notify[i]) && lasted_ms >= svc->config.notify[i].after_ms)
                 open_alert(n, svc->config.name, &svc->config.notify[i], lasted_ms);
 }

@@ -6,11 +6,13 @@
 #include "core/state.h"
 #include "io/allowed.h"
 #include "io/http_client.h"
+#include "node/holder.h"
 
 struct no_leader; /* opaque */
 
-/* Borrows both until closed. */
-struct no_leader *no_leader_create(struct http_client *http, const struct allowed *allowed);
+/* Borrows all three until closed. */
+struct no_leader *no_leader_create(struct http_client *http, const struct allowed *allowed,
+                                   const struct holder *holder);
 /* Call it every second or more often. `node` is this node's name; `now_us` is monotonic and above 0. */
 void no_leader_look(struct no_leader *n, const struct state *s, const char *node, bool knows_leader, int64_t now_us);
 /* `closed` fires once, perhaps before this returns; `n` is gone then. */

@@ -67,6 +67,7 @@ struct api_promises {
     enum serving serving;
     bool glass_broken;           /* this node's server takes writes without any lease */
     bool glass_elsewhere;        /* and it is not at the primary's site */
+    bool bypass_withheld;        /* as in struct holder_service */
     bool leaderless;             /* this node knows no leader at this moment */
     bool unheard_since_election; /* the last renewal is late, and older than the leader's term */
     node_id superseded_by; /* the member that has made a forced recovery, after which this node does nothing; 0: none */

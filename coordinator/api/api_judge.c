@@ -463,9 +463,10 @@ static void judge_service(const struct state *s, service_id service, const struc
         api_judge_unguarded(s, svc, out);
         return;
     }
-    if (judge_promises(s, service, promises, out) || api_judge_rival(s, svc, out) ||
-        judge_refusal(s, svc, promises, out) || judge_unattended(s, svc, promises, out) ||
-        judge_silence(s, service, promises, now_ms, out) || judge_address(s, service, now_ms, out))
+    if (api_judge_withheld(s, svc, promises, out) || judge_promises(s, service, promises, out) ||
+        api_judge_rival(s, svc, out) || judge_refusal(s, svc, promises, out) ||
+        judge_unattended(s, svc, promises, out) || judge_silence(s, service, promises, now_ms, out) ||
+        judge_address(s, service, now_ms, out))
         return;
     if (!api_judge_server(s, svc, out))
         judge_primary(s, &promises->links, service, now_ms, out);

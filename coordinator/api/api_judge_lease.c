@@ -263,3 +263,17 @@ void api_judge_unheard_holder(const struct state *s, const struct service *svc, 
     api_way_out(out, "mend the network; or give the lead to a node that reaches %s: coordctl members transfer NODE",
                 holder);
 }
+
+bool api_judge_withheld(const struct state *s, const struct service *svc, const struct api_promises *promises,
+                        struct api_judgement *out)
+{
+    if (!promises->bypass_withheld)
+        return false;
+    api_say(out, API_CRITICAL,
+            "PostgreSQL at %s refuses writes until this node has news from a leader: another site may be the primary "
+            "by now",
+            state_site_name(s, svc->primary));
+    api_way_out(out, "run coordctl status at another site, or start coordinators until a majority runs; only if no "
+                     "other site is the primary: docs/lease_guard.md, Breaking the glass");
+    return true;
+}

@@ -61,6 +61,7 @@ void api_describe_lease(const struct node *n, service_id service, struct api_pro
 
     out->superseded_by = n->superseded_by;
     out->links = n->links;
+    out->bypass_withheld = n->holder.services[service].bypass_withheld;
     out->leaderless = !node_knows_leader(n);
     node_promise_names(n, service, false, out->missing, sizeof out->missing);
     out->serving = serving_now(&n->state->services[service], &seen, now_us);

@@ -146,6 +146,7 @@ static void on_status(void *ctx, const struct guard_answer *answer, const struct
                                       .now_us = s->now_us,
                                       .enforcing = s->enforcing,
                                       .bypass = s->state == GUARD_BYPASS,
+                                      .leased = s->state == GUARD_OPEN,
                                       .in_recovery = s->in_recovery,
                                       .closed_epoch = s->closed_epoch,
                                       .holding = { s->system, s->timeline, s->in_recovery, s->lsn },

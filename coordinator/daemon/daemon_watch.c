@@ -123,7 +123,7 @@ void daemon_watch_open(struct daemon *d, const struct child_config *child)
                                               .undelivered = on_undelivered };
 
     d->notifier = notifier_create(&notifier);
-    d->no_leader = no_leader_create(d->http, &d->config->allowed);
+    d->no_leader = no_leader_create(d->http, &d->config->allowed, &d->node.holder);
     d->checks = checks_create(&checks);
     d->machines = machines_create(&machines);
     d->names = names_create(&names);

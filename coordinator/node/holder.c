@@ -131,6 +131,7 @@ void holder_tick(struct holder *h, const struct state *s, int64_t now_us)
         struct holder_service *hs = &h->services[i];
         site_id site = hs->local ? executes_at(h, s, svc) : SITE_NONE;
 
+        hs->bypass_withheld = hs->bypass_withheld && site != SITE_NONE && hs->silences == 0;
         if (site == SITE_NONE)
             continue;
         if (hs->seen_epoch != svc->lease.epoch) {
@@ -162,13 +163,14 @@ void holder_ask_now(struct holder *h, service_id service)
 }
 
 /* Sets the guard's bypass by the applied state. Bypass begins only after the log entry that allows it, and ends before a renewal reports enforcement. Only the
- * primary's site gets a bypass. It has no deadline, so it does not begin on an old state: a person may have stopped the server since, and vouched for that. */
+ * primary's site gets a bypass. It has no deadline, so it opens no closed guard on an old state: a person may have stopped the server since, and vouched for that. */
 static void follow_enforcement(struct holder *h, const struct service *svc, service_id service, site_id site,
                                const struct holder_guard *guard)
 {
     bool bypass = !service_enforced(svc) && (holds(h, svc, site) || may_ask(svc, site));
 
-    if (bypass != guard->bypass && (!bypass || h->ops.is_current(h->ops.ctx)))
+    h->services[service].bypass_withheld = bypass && !guard->bypass && !guard->leased && !h->ops.is_current(h->ops.ctx);
+    if (bypass != guard->bypass && !h->services[service].bypass_withheld)
         h->ops.guard.bypass(h->ops.guard.ctx, service, bypass, guard->instance, svc->lease.epoch);
 }
 

@@ -25,6 +25,7 @@ struct holder_guard {
     int64_t now_us; /* of the server's clock */
     bool enforcing;
     bool bypass;
+    bool leased; /* open on a lease that still runs */
     bool in_recovery;
     epoch_t closed_epoch; /* no epoch up to it opens it again */
     struct holding holding;
@@ -101,6 +102,7 @@ struct holder_service {
     uint32_t timeline;           /* of the server, as its guard said last; 0: not known */
     bool local;                  /* this host has a server of the service */
     bool held_back;              /* set by the node: for now it asks for no lease, unless the guard is open anyway */
+    bool bypass_withheld;        /* the service is not enforced, yet the guard stays closed: the state may be old */
     bool open_untold;            /* the guard was seen open, and the log still calls the lease enforced */
     struct partner_seen partner; /* set by the node */
     instance_id overtaken;       /* a server life that was found to hold less than the partner */

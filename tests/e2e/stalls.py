@@ -81,3 +81,4 @@ def a_node_that_was_cut_off_in_a_pause_opens_no_server_that_a_person_has_vouched
     lab.until(lambda: lab.try_write("site-b"), 60, "site-b takes writes")
     old.start()
     refuses(old, stage)
+    lab.until(lambda: "refuses writes until" in lab.node("site-a").service()["summary"], 30, "its node says why")

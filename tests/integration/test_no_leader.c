@@ -10,6 +10,7 @@ static struct allowed allowed = {
     .secret_count = 2, .secrets = { { .name = "chat", .from = "env:CHAT" }, { .name = "pager", .from = "env:PAGER" } }
 };
 static struct state applied;
+static struct holder holder;
 static struct script_server server;
 static struct no_leader *watch;
 static unsigned ended_count, awaited_count; /* messages, taken or not */
@@ -42,7 +43,7 @@ static int set_up(void **state)
     answer_with(200);
     text_set(url, sizeof url, "http://127.0.0.1:%u/", (unsigned)server.port);
     text_set(with_key, sizeof with_key, "%s KEY", url);
-    watch = no_leader_create(client, &allowed);
+    watch = no_leader_create(client, &allowed, &holder);
     no_leader_look(watch, &applied, "b1", false, 1);
     return setenv("CHAT", url, 1) + setenv("PAGER", with_key, 1);
 }
@@ -103,6 +104,14 @@ TEST(customers_and_the_receivers_of_a_paused_service_are_not_told)
     add_service((struct notify_config){ .receiver = { RECEIVER_STATUSPAGE, "pager" } });
     add_service((struct notify_config){ .receiver.to = "chat" })->paused = true;
     look(1000, false);
+}
+
+TEST(a_paused_service_counts_while_its_primary_is_kept_closed)
+{
+    add_service((struct notify_config){ .receiver.to = "chat" })->paused = true;
+    holder.services[0].bypass_withheld = true;
+    assert_says(message_at(60, false), "no leader");
+    holder.services[0].bypass_withheld = false;
 }
 
 TEST(a_longer_after_counts)

@@ -56,6 +56,7 @@ static void answer_status(struct server *s, struct simnode *n, const struct guar
                                          .now_us = server_now_us(s),
                                          .enforcing = !s->guard.bypass && !s->guard.break_glass,
                                          .bypass = s->guard.bypass || s->guard.break_glass,
+                                         .leased = server_now_us(s) < s->guard.deadline_us,
                                          .in_recovery = s->in_recovery || s->replaying,
                                          .holding = { .system = s->system,
                                                       .timeline = s->wal.timeline,

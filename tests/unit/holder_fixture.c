@@ -62,10 +62,12 @@ static void on_partner(void *ctx, service_id service, instance_id instance, uint
     e->on = required;
 }
 
+bool state_is_old;
+
 static bool is_current(void *ctx)
 {
     (void)ctx;
-    return true;
+    return !state_is_old;
 }
 
 static void on_news(void *ctx, service_id service)

@@ -32,6 +32,7 @@ extern struct holder holder;
 extern struct effect effects[EFFECTS_MAX];
 extern unsigned effect_count;
 extern int64_t now_us;
+extern bool state_is_old;
 extern struct holder_guard guard; /* what the guard answers */
 
 int holder_setup(void **state);  /* for cmocka: core_setup() and the holder at node A, which acts */

@@ -230,3 +230,15 @@ TEST_ON(a_renewal_that_is_lost_or_overtaken_does_not_keep_the_place_of_a_slow_on
     holder_on_outcome(&holder, APP, slow, HOLDER_ACCEPTED, holder_epoch(k));
     assert_int_equal(holder_count(OPENED), 2);
 }
+
+TEST_ON(without_news_a_pause_keeps_an_open_guard_open_and_a_closed_one_closed, struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    state_is_old = true;
+    (void)holder_transmit(k);
+    assert_int_equal(holder_count(BYPASSED), 0);
+    guard.leased = true;
+    (void)holder_transmit(k);
+    state_is_old = false;
+    assert_int_equal(holder_count(BYPASSED), 1);
+}
