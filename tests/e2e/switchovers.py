@@ -256,11 +256,12 @@ def a_planned_move_waits_while_the_application_could_not_follow(stage: Stage) ->
     stage.moved(PATIENCE_S)
     stage.counts(lost=0)
     await_whole(stage, "site-a")
+    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace("example.test", "unknown.test"), encoding="utf-8")
     with lab.services_file.open("a", encoding="utf-8") as file:
         for name, then in (("first", "retry"), ("optional", "continue"), ("last", "retry")):
             file.write(f"      - {{ step: {name}, action: run, on_failure: {then}, with: {{ program: unlisted }} }}\n")
     node.ctl_text("apply", "-f", str(lab.services_file))
-    operation = held_up("site-a", "check of first, last: ")
+    operation = held_up("site-a", "check of dns, first, last: ")
     stage.expect(f"coordctl skip {operation['id']} check_site" in operation["way_out"], operation["way_out"])
     node.ctl_text("skip", str(operation["id"]), "check_site", "--reason", "they are done by hand")
     lab.until(lambda: lab.try_write("site-a"), PATIENCE_S, "site-a takes writes")
