@@ -38,6 +38,8 @@ class Api(support.LabTest):
         while len({node.leader() for node in nodes} - {None}) != 1:
             self.assertLess(time.monotonic(), deadline, "no leader")
             time.sleep(0.1)
+        for node in nodes:
+            node.await_log("event=acting ")  # until then it answers that it has just started
 
     def ctl(self, who, servers, *arguments, pki=None):
         """(exit code, standard output, standard error)"""
