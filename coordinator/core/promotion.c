@@ -79,10 +79,12 @@ static bool was_ready(const struct state *s, const struct service *svc, site_id 
     return standby_ready(svc, site, state_member_slot(s, svc->views[site].executor));
 }
 
-/* The standby has left the primary's history, so its timeline only looks newer. An operator can still force it, like any standby that is not ready. */
+/* The standby has left the primary's history, so its timeline only looks newer. It may have done so after the gates were asked, and
+ * nothing bounds what it lacks. So an operator must have forced `gap` too, unless it is a primary that was chosen for its own writes. */
 static bool has_branched(const struct service *svc, const struct operation *op, const struct step_run *run)
 {
-    bool forced = run->site == op->to && ((op->overrides >> GATE_READY) & 1u) != 0;
+    uint32_t needed = 1u << GATE_READY | (run->position.replayed_lsn != 0 ? 1u << GATE_GAP : 0);
+    bool forced = run->site == op->to && (op->overrides & needed) == needed;
 
     return run->state == RUN_DONE && mark_branched(&svc->mark, run->position.timeline) && !forced;
 }

@@ -97,7 +97,8 @@ TEST_ON(a_standby_that_has_branched_off_is_promoted_only_as_a_forced_target, str
     } rows[] = {
         { OPERATION_FAILOVER, 0, B, C },
         { OPERATION_PROMOTE, 0, B, SITE_NONE },
-        { OPERATION_PROMOTE, 1u << GATE_READY, B, B },
+        { OPERATION_PROMOTE, 1u << GATE_READY, B, SITE_NONE },
+        { OPERATION_PROMOTE, 1u << GATE_READY | 1u << GATE_GAP, B, B },
         { OPERATION_PROMOTE, 1u << GATE_READY, C, B },
     };
 

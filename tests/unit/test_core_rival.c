@@ -32,7 +32,9 @@ TEST_ON(no_third_site_is_promoted_while_the_glass_is_broken_or_being_mended, str
     }
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_STANDBY | 1u << GATE_READY), k);
     assert_accepted(core_assign(k, STEP_SEVER, B) && core_assign(k, STEP_SEVER, C), k);
-    assert_accepted(core_severed(k, B, 2, 5000) && core_severed(k, C, 1, 1000) && core_promote(k, B), k);
+    assert_accepted(core_severed(k, B, 2, 5000) && core_severed(k, C, 1, 1000), k);
+    core_operation(k)->runs[core_run(k, STEP_SEVER, B)].position.replayed_lsn = 0; /* as sever reports a primary */
+    assert_accepted(core_promote(k, B), k);
     assert_false(is_rival(k));
 }
 
