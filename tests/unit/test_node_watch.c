@@ -491,3 +491,19 @@ TEST_ON(a_node_that_stood_still_or_is_cut_off_was_away, struct core *k)
     node_turn(&n);
     assert_true(n.runner.was_away);
 }
+
+TEST_ON(a_node_that_has_just_woken_starts_no_server_but_does_not_wait_long_for_a_leader, struct core *k)
+{
+    static struct node n = { .config = { .self = NODE_A, .site = "site-a" } };
+    unsigned count = 0;
+
+    n.state = &k->state;
+    n.ports = (struct node_ports){ .ctx = &count, .now_us = one_hour_us, .restart = count_starts };
+    node_server_silent(&n, APP);
+    node_turn(&n);
+    node_server_silent(&n, APP);
+    assert_int_equal(count, 0);
+    n.absence.wakes_until_us -= 5000000;
+    node_server_silent(&n, APP);
+    assert_int_equal(count, 1);
+}
