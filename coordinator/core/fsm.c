@@ -58,12 +58,11 @@ static void update_verdicts(struct state *s, service_id service)
     }
 }
 
-/* What fsm_apply does for every entry is all that this one is sent for. */
+/* Changes only what fsm_apply changes for every entry. The sender learns the entry's index. */
 void fsm_time(struct state *s, const struct command *c, struct outcome *o)
 {
-    (void)s;
     (void)c;
-    (void)o;
+    o->value = s->applied_index;
 }
 
 #define HANDLER(kind, word, sender, handler) [kind] = (handler),

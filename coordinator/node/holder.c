@@ -146,6 +146,10 @@ void holder_tick(struct holder *h, const struct state *s, int64_t now_us)
             hs->promoted_epoch = svc->lease.epoch;
             hs->due_us = now_us;
         }
+        if (!hs->inquiry.applied && hs->inquiry.index != 0 && s->applied_index >= hs->inquiry.index) {
+            hs->inquiry.applied = true;
+            hs->due_us = now_us;
+        }
         if (holds(h, svc, site) && has_news_of_partner(hs, s, svc))
             hs->due_us = now_us;
         if (holds(h, svc, site) && hs->due_us > now_us + renew_us(hs, svc)) /* apply has shortened the interval */
@@ -162,15 +166,32 @@ void holder_ask_now(struct holder *h, service_id service)
     h->services[service].due_us = 0;
 }
 
+/* The applied state is newer than the start of this life of the server. If that is not proven yet, asks the log. No clock is involved (record 6). */
+static bool knows_the_log(struct holder *h, service_id service, instance_id instance)
+{
+    struct holder_inquiry *inquiry = &h->services[service].inquiry;
+
+    if (inquiry->instance != instance)
+        *inquiry = (struct holder_inquiry){ .instance = instance, .token = next_token(h) };
+    if (inquiry->index == 0) {
+        command_clear(&h->command, COMMAND_TIME);
+        h->ops.submit(h->ops.ctx, service, inquiry->token, &h->command);
+    }
+    return inquiry->applied;
+}
+
 /* Sets the guard's bypass by the applied state. Bypass begins only after the log entry that allows it, and ends before a renewal reports enforcement. Only the
  * primary's site gets a bypass. It has no deadline, so it opens no closed guard on an old state: a person may have stopped the server since, and vouched for that. */
 static void follow_enforcement(struct holder *h, const struct service *svc, service_id service, site_id site,
                                const struct holder_guard *guard)
 {
+    struct holder_service *hs = &h->services[service];
     bool bypass = !service_enforced(svc) && (holds(h, svc, site) || may_ask(svc, site));
+    bool asked_before = hs->inquiry.instance == guard->instance;
+    bool waits = bypass && !guard->bypass && !guard->leased && !knows_the_log(h, service, guard->instance);
 
-    h->services[service].bypass_withheld = bypass && !guard->bypass && !guard->leased && !h->ops.is_current(h->ops.ctx);
-    if (bypass != guard->bypass && !h->services[service].bypass_withheld)
+    hs->bypass_withheld = waits && asked_before; /* one round trip to the leader is no reason for an alarm */
+    if (bypass != guard->bypass && !waits)
         h->ops.guard.bypass(h->ops.guard.ctx, service, bypass, guard->instance, svc->lease.epoch);
 }
 
@@ -512,6 +533,8 @@ void holder_on_outcome(struct holder *h, service_id service, uint64_t token, enu
     struct holder_sample *sample = sample_by_token(hs, token);
     struct holder_sample answered;
 
+    if (token == hs->inquiry.token && answer == HOLDER_ACCEPTED && hs->inquiry.index == 0)
+        hs->inquiry.index = value;
     if (sample == NULL || !sample->submitted)
         return;
     sample->unreached = answer == HOLDER_UNREACHED;

@@ -55,14 +55,13 @@ struct holder_ops {
     void (*opened)(void *ctx, service_id service);  /* the guard was told to open */
     void (*deposed)(void *ctx, service_id service); /* the guard is about to be told to close another site's epoch */
     void (*server_silent)(void *ctx, service_id service); /* the guard gave no answer */
-    bool (*is_current)(void *ctx);                        /* false: the applied state may be seconds or hours old */
-    /* RENEW or GRANT into the log; the answer comes by holder_on_outcome(), later or never. */
+    /* RENEW, GRANT or TIME into the log; the answer comes by holder_on_outcome(), later or never. */
     void (*submit)(void *ctx, service_id service, uint64_t token, const struct command *command);
     /* To another node, which may answer by holder_on_promise(), later or never. */
     void (*ask)(void *ctx, node_id to, const struct promise_ask *ask);
 };
 
-/* What became of a RENEW or GRANT. */
+/* What became of a command. */
 enum holder_answer {
     HOLDER_ACCEPTED,
     HOLDER_REFUSED,
@@ -91,6 +90,14 @@ struct holder_sample { /* one transmission: in memory only */
     uint32_t missing; /* bit per asked one that has not promised yet */
 };
 
+/* An entry that this node has submitted after it saw a life of the server. A state that includes the entry is newer than the start of that life. */
+struct holder_inquiry {
+    instance_id instance;
+    uint64_t token; /* of every try; 0: there is no inquiry */
+    uint64_t index; /* 0: the log has not answered yet */
+    bool applied;
+};
+
 struct holder_service {
     int64_t due_us;              /* the next sample */
     epoch_t seen_epoch;          /* a new one is renewed at once */
@@ -115,6 +122,7 @@ struct holder_service {
     unsigned silences;    /* questions in a row that the guard did not answer */
     enum obstacle obstacle;
     struct identity identity;
+    struct holder_inquiry inquiry;
     struct holder_sample samples[HOLDER_SAMPLES_MAX];
     struct holder_sample
         kept; /* left the ring while it could still open the guard: else a slow log would never open it */

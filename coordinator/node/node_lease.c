@@ -40,11 +40,6 @@ static void submit(void *ctx, service_id service, uint64_t token, const struct c
     node_submit_when_room(n, command, timing->ttl_ms, timing->renew_ms, on_renewed, t);
 }
 
-static bool is_current(void *ctx)
-{
-    return node_knows_leader(ctx) && !node_was_away(ctx) && node_behind_ms(ctx) == 0;
-}
-
 static void deposed(void *ctx, service_id service)
 {
     const struct node *n = ctx;
@@ -60,7 +55,6 @@ void node_lease_init(struct node *n)
                                     .ctx = n,
                                     .opened = node_promise_note,
                                     .deposed = deposed,
-                                    .is_current = is_current,
                                     .server_silent = node_server_silent,
                                     .submit = submit,
                                     .ask = node_promise_ask };

@@ -62,14 +62,6 @@ static void on_partner(void *ctx, service_id service, instance_id instance, uint
     e->on = required;
 }
 
-bool state_is_old;
-
-static bool is_current(void *ctx)
-{
-    (void)ctx;
-    return !state_is_old;
-}
-
 static void on_news(void *ctx, service_id service)
 {
     (void)ctx;
@@ -85,7 +77,7 @@ static void on_silent(void *ctx, service_id service)
 
 static void on_submit(void *ctx, service_id service, uint64_t token, const struct command *command)
 {
-    struct effect *e = add(SUBMITTED);
+    struct effect *e = add(command->kind == COMMAND_TIME ? INQUIRED : SUBMITTED);
 
     (void)ctx;
     (void)service;
@@ -115,7 +107,6 @@ void holder_begin(node_id self)
                                          .partner = on_partner },
                               .opened = on_news,
                               .deposed = on_news,
-                              .is_current = is_current,
                               .server_silent = on_silent,
                               .submit = on_submit,
                               .ask = on_ask };
@@ -159,6 +150,13 @@ uint64_t holder_transmit(struct core *k)
     assert_non_null(holder_last(ASKED));
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
     return holder_last(ASKED)->token;
+}
+
+void holder_hears_the_log(struct core *k)
+{
+    assert_non_null(holder_last(INQUIRED));
+    holder_on_outcome(&holder, APP, holder_last(INQUIRED)->token, HOLDER_ACCEPTED, k->state.applied_index);
+    (void)holder_transmit(k);
 }
 
 enum obstacle holder_answered(struct core *k, const struct holder_guard *answer)

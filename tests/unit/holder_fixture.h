@@ -9,7 +9,7 @@
 #define EFFECTS_MAX 64
 #define FIRST_TOKEN UINT64_C(1000)
 
-enum effect_kind { ASKED, OPENED, BYPASSED, CLOSED, SILENT, SUBMITTED, PROMISE, ORDERED };
+enum effect_kind { ASKED, OPENED, BYPASSED, CLOSED, SILENT, SUBMITTED, INQUIRED, PROMISE, ORDERED };
 
 struct effect {
     enum effect_kind kind;
@@ -32,7 +32,6 @@ extern struct holder holder;
 extern struct effect effects[EFFECTS_MAX];
 extern unsigned effect_count;
 extern int64_t now_us;
-extern bool state_is_old;
 extern struct holder_guard guard; /* what the guard answers */
 
 int holder_setup(void **state);  /* for cmocka: core_setup() and the holder at node A, which acts */
@@ -42,6 +41,8 @@ struct effect *holder_last(enum effect_kind kind);
 unsigned holder_count(enum effect_kind kind);
 /* One transmission up to its submission; its token. */
 uint64_t holder_transmit(struct core *k);
+/* The log answers the last inquiry, and a transmission follows. */
+void holder_hears_the_log(struct core *k);
 /* The guard is asked once and gives this answer (NULL: none); the obstacle that the holder then reports. */
 enum obstacle holder_answered(struct core *k, const struct holder_guard *answer);
 epoch_t holder_epoch(struct core *k);

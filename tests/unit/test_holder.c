@@ -357,6 +357,7 @@ TEST_ON(first_the_entry_then_the_bypass, struct core *k)
     assert_int_equal(holder_count(BYPASSED), 0);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     (void)holder_transmit(k);
+    holder_hears_the_log(k);
     assert_true(holder_last(BYPASSED)->on);
     assert_int_equal(holder_last(BYPASSED)->epoch, holder_epoch(k));
     assert_int_equal(holder_last(BYPASSED)->instance, INSTANCE);
@@ -383,6 +384,7 @@ TEST_ON(the_bypass_is_followed_without_a_lease_too, struct core *k)
     assert_accepted(core_expire(k), k);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     (void)holder_transmit(k);
+    holder_hears_the_log(k);
     assert_true(holder_last(BYPASSED)->on);
 }
 

@@ -53,6 +53,7 @@ TEST_ON(a_pause_opens_a_copy_that_answers_at_the_address_of_the_service, struct 
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     exchange_names(k);
     (void)probed(k, guard.instance);
+    holder_hears_the_log(k);
     assert_int_equal(holder_count(BYPASSED), 1);
 }
 
@@ -120,6 +121,7 @@ TEST_ON(a_pause_opens_a_copy_of_a_service_that_is_not_at_this_site, struct core 
     exchange_names(k);
     k->state.services[1].config.sites[0].site = C;
     (void)holder_answered(k, &guard);
+    holder_hears_the_log(k);
     assert_int_equal(holder_count(BYPASSED), 1);
 }
 

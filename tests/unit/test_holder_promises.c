@@ -234,11 +234,42 @@ TEST_ON(a_renewal_that_is_lost_or_overtaken_does_not_keep_the_place_of_a_slow_on
 TEST_ON(without_news_a_pause_keeps_an_open_guard_open_and_a_closed_one_closed, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    state_is_old = true;
     (void)holder_transmit(k);
     assert_int_equal(holder_count(BYPASSED), 0);
     guard.leased = true;
     (void)holder_transmit(k);
-    state_is_old = false;
+    assert_int_equal(holder_count(BYPASSED), 1);
+}
+
+TEST_ON(a_node_that_lags_bypasses_no_closed_guard_and_says_so, struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    (void)holder_transmit(k);
+    assert_false(holder.services[APP].bypass_withheld);
+    holder_on_outcome(&holder, APP, holder_last(INQUIRED)->token, HOLDER_ACCEPTED, k->state.applied_index + 1);
+    (void)holder_transmit(k);
+    assert_int_equal(holder_count(BYPASSED), 0);
+    assert_true(holder.services[APP].bypass_withheld);
+    k->state.applied_index++;
+    holder_tick(&holder, &k->state, now_us); /* no time passes */
+    holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
+    assert_int_equal(holder_count(BYPASSED), 1);
+    assert_false(holder.services[APP].bypass_withheld);
+}
+
+TEST_ON(an_entry_from_an_earlier_life_of_the_server_allows_no_bypass, struct core *k)
+{
+    uint64_t earlier;
+
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    (void)holder_transmit(k);
+    earlier = holder_last(INQUIRED)->token;
+    holder_on_outcome(&holder, APP, earlier, HOLDER_ACCEPTED, k->state.applied_index);
+    guard.instance++;
+    (void)holder_transmit(k);
+    holder_on_outcome(&holder, APP, earlier, HOLDER_ACCEPTED, k->state.applied_index);
+    (void)holder_transmit(k);
+    assert_int_equal(holder_count(BYPASSED), 0);
+    holder_hears_the_log(k);
     assert_int_equal(holder_count(BYPASSED), 1);
 }
