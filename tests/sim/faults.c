@@ -294,7 +294,10 @@ static void lag_and_lose(struct world *w)
 /* What failovers are made of: the primary's site is lost, or a person moves the service while it lives. */
 static void draw_focused(struct world *w)
 {
-    switch (sim_random(w->sim, 16)) {
+    switch (sim_random(w->sim, 17)) {
+    case 16:
+        people_vouch_and_it_starts_again(w);
+        return;
     case 15:
         people_run_and_lose(w);
         return;

@@ -45,6 +45,8 @@ void faults_restore(struct world *w);
 void faults_lose_the_guard(struct world *w);
 void faults_mend_settings(struct server *s);
 void faults_freeze(struct world *w, unsigned host);
+/* The node's host is cut off. Half of the time the node is also frozen for so long with its clock, and wakes believing that it has just heard the leader. */
+void faults_cut_off_unnoticed(struct simnode *n, int64_t frozen_us);
 void faults_freeze_the_last_lease(struct world *w);
 void faults_cut_two_sites(struct world *w);
 
@@ -58,6 +60,7 @@ void people_change_ttl(struct world *w);
 void people_at_the_worst_moment(struct world *w);
 void people_break_glass(struct world *w);
 void people_toggle_and_lose(struct world *w);
+void people_vouch_and_it_starts_again(struct world *w);
 void people_run_and_lose(struct world *w);
 void people_toggle_before_the_site_returns(struct world *w);
 /* What they do in the end: arm, resume, rebuild; and abort or skip where the report says that it waits for them. */

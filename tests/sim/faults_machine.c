@@ -137,6 +137,41 @@ void faults_freeze(struct world *w, unsigned host)
     sim_after(w->sim, thaw->frozen_us, NULL, on_thaw, sim_free, thaw);
 }
 
+struct node_thaw {
+    struct simnode *node;
+    uint32_t life;
+    int64_t frozen_us;
+};
+
+static void on_node_thaw(void *ctx)
+{
+    const struct node_thaw *thaw = ctx;
+    struct simnode *n = thaw->node;
+
+    if (n->up && n->process.paused && n->process.life == thaw->life) {
+        n->clock.offset_us -= thaw->frozen_us;
+        simnode_resume(n);
+    }
+    sim_free(ctx);
+}
+
+void faults_cut_off_unnoticed(struct simnode *n, int64_t frozen_us)
+{
+    struct world *w = n->world;
+    struct node_thaw *thaw;
+
+    sim_note(w->sim, "site %u is cut off", n->site);
+    net_partition(&w->net, 1u << n->host, true);
+    faults_later(w, UNDO_NET, 0, 20000);
+    if (!n->up || n->process.paused || sim_chance(w->sim, 500000))
+        return;
+    sim_note(w->sim, "node %u is frozen for %" PRId64 " us, with its clock", n->number, frozen_us);
+    thaw = sim_alloc(sizeof *thaw);
+    *thaw = (struct node_thaw){ n, n->process.life, frozen_us };
+    sim_process_pause(&n->process);
+    sim_after(w->sim, frozen_us, NULL, on_node_thaw, sim_free, thaw);
+}
+
 /* The primary's site is cut off, and its host frozen within its last lease. */
 void faults_freeze_the_last_lease(struct world *w)
 {

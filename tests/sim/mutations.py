@@ -121,6 +121,11 @@ BY_SEEDS = {
             ('coordinator/core/fsm_config.c', 'svc->lease.enforcement.enforcing = false;', ''),
             ('coordinator/node/holder.c', ' || sample->known_index < svc->enforced_index) {', ') {'),
         )),
+    'bypass_on_an_old_state': Mutant(
+        'a server that has restarted in a pause is opened without asking the log',
+        (
+            ('coordinator/node/holder.c', 'return inquiry->applied;', 'return true;'),
+        )),
     'acts_on_an_old_state': Mutant(
         'a restarted node acts on its snapshot, before it has written an entry of its own',
         (

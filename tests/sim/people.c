@@ -10,6 +10,7 @@
 #define BY_HAND 10
 #define TTL_CHANGED_MAX_MS 10000                 /* a longer one is there for what its length shows */
 #define PATIENCE_US (25 * (int64_t)SIM_US_PER_S) /* with an operation that gets no further */
+#define FORCED (1u << GATE_READY | 1u << GATE_OPERATION | 1u << GATE_GAP | 1u << GATE_PAUSED)
 
 /* An older copy was put back at the primary's site, and is not given the lease. */
 static bool primary_lacks_writes(const struct state *s, const struct service *svc)
@@ -117,7 +118,7 @@ void people_move_the_service(struct world *w)
                                           .to = (site_id)sim_random(w->sim, w->server_count),
                                           .epoch = svc->lease.epoch };
     if (sim_chance(w->sim, 500000))
-        c->operation_start.overrides = 1u << GATE_READY | 1u << GATE_OPERATION | 1u << GATE_GAP;
+        c->operation_start.overrides = FORCED;
     (void)world_operator(w);
 }
 
@@ -279,7 +280,20 @@ void people_run_and_lose(struct world *w)
     faults_lose_primary_site(w);
 }
 
-/* An honest person: the old primary's host is dead, and is rebuilt before it comes back. */
+static void promote_by_force(struct world_service *ws, site_id to)
+{
+    const struct service *svc = world_service(ws);
+    struct command *c = ws->world->scratch;
+
+    command_clear(c, COMMAND_OPERATION_START);
+    c->operation_start = (struct command_operation_start){
+        .service = ws->number, .kind = OPERATION_PROMOTE, .from = svc->primary, .to = to, .epoch = svc->lease.epoch
+    };
+    c->operation_start.overrides = FORCED | 1u << GATE_STANDBY;
+    (void)world_operator(ws->world);
+}
+
+/* An honest person, who stops the old primary first. */
 static void operator_vouch(struct world_service *ws)
 {
     const struct service *svc = world_service(ws);
@@ -291,6 +305,29 @@ static void operator_vouch(struct world_service *ws)
         server_kill(s);
     operator_id(ws, COMMAND_OPERATOR_CERTIFICATE);
     s->switched_off = true;
+}
+
+/* In a pause the primary's node is cut off, and perhaps frozen with its clock. A person stops the server and says so; something starts it again. */
+void people_vouch_and_it_starts_again(struct world *w)
+{
+    struct world_service *ws = faults_service(w);
+    struct server *s = world_server(ws, ws->primary);
+    int64_t away_us = sim_between(w->sim, 1500, 5000) * SIM_US_PER_MS;
+
+    if (s == NULL)
+        return;
+    people_set(ws, SERVICE_PAUSE);
+    world_run(w, SIM_US_PER_S);
+    faults_cut_off_unnoticed(w->nodes[s->site], away_us);
+    world_run(w, away_us / 2);
+    promote_by_force(ws, (site_id)((s->site + 1u) % w->server_count));
+    world_run(w, away_us / 4);
+    operator_vouch(ws);
+    world_run(w, away_us / 5);
+    if (s->switched_off && !s->running && !s->host_dead && !s->half_written) {
+        s->switched_off = false;
+        server_start(s);
+    }
 }
 
 void people_act(struct world *w)
@@ -371,7 +408,6 @@ static void move_from_a_lost_node(struct world_service *ws)
 {
     struct world *w = ws->world;
     const struct service *svc = world_service(ws);
-    struct command *c = w->scratch;
     unsigned first = (unsigned)sim_random(w->sim, w->server_count);
 
     if (svc->operation.state == OPERATION_ABORTED) /* another was ahead of it: its reason has told which */
@@ -392,15 +428,7 @@ static void move_from_a_lost_node(struct world_service *ws)
             server_kill(&ws->servers[i]);
             server_start(&ws->servers[i]);
         }
-        command_clear(c, COMMAND_OPERATION_START);
-        c->operation_start = (struct command_operation_start){ .service = ws->number,
-                                                               .kind = OPERATION_PROMOTE,
-                                                               .from = svc->primary,
-                                                               .to = (site_id)i,
-                                                               .epoch = svc->lease.epoch,
-                                                               .overrides = 1u << GATE_READY | 1u << GATE_OPERATION |
-                                                                            1u << GATE_STANDBY | 1u << GATE_GAP };
-        (void)world_operator(w);
+        promote_by_force(ws, (site_id)i);
         return;
     }
 }
