@@ -294,6 +294,8 @@ void guard_worker_main(Datum arg)
     pqsignal(SIGTERM, on_stop);
     for (int i = 0; i < CONNECTIONS_MAX; i++)
         w.connections[i].fd = -1;
+    if (guard_seal_owed()) /* without a socket, no life of this worker gets further than here */
+        (void)guard_seal_follow();
     remove_stale_socket(&address);
     w.listen_fd = listen_begin(FATAL);
     on_proc_exit(remove_socket, (Datum)0);

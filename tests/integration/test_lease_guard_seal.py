@@ -86,6 +86,14 @@ class SealTest(unittest.TestCase):
         wait_until(lambda: os.path.exists(seal), "the seal of a server that runs")
         self.assertEqual(server.sql("SELECT pg_is_in_recovery()"), [(False,)])
 
+    def test_the_seal_comes_back_although_the_guard_cannot_listen(self):
+        """The socket's folder in /run is missing after a reboot."""
+        server = self.primary()
+        server.stop()
+        run("pg_ctl", "-D", server.data, "-l", server.log_path, "-o", "-c lease_guard.socket=/nowhere/guard", "start")
+        server.running = True
+        wait_until(lambda: os.path.exists(os.path.join(server.data, SEAL)), "the seal")
+
     def test_a_promoted_standby_is_sealed_although_nobody_asks_the_guard(self):
         """Its coordd has died during the promotion. The lease counts as enforced, so another site may be promoted."""
         primary = self.primary()
