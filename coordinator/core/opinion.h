@@ -66,10 +66,11 @@ struct opinion {
     /* A standby that, by this observer's own canary, lagged no more than the policy allows when it was last measured. This outlasts a failure of the server,
      * since nothing can be measured once the primary is dead. standby_ready() has the whole answer. */
     bool ready;
-    bool streaming;          /* its WAL receiver is connected, and something arrived lately */
-    enum canary canary;      /* a refusal is no evidence of a failure, but people are told of it (core/outage) */
-    enum obstacle obstacle;  /* only the node beside the server knows it */
-    uint32_t glass_timeline; /* the last read found it out of recovery under broken glass, on this timeline; else 0 */
+    bool streaming;         /* its WAL receiver is connected, and something arrived lately */
+    enum canary canary;     /* a refusal is no evidence of a failure, but people are told of it (core/outage) */
+    enum obstacle obstacle; /* only the node beside the server knows it */
+    /* The last read found it out of recovery on this timeline, under broken glass or without lease_guard; else 0. */
+    uint32_t glass_timeline;
     uint32_t later_timeline; /* by the node beside the server: its timeline, if that is later than the mark's; else 0 */
 };
 

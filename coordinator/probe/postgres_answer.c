@@ -12,6 +12,7 @@
  * The receiver notices a cut path only after wal_receiver_timeout. Canaries arrive all the time, so 10 s of silence count as not streaming.
  * It is `streaming` from its login on, also while it asks again and again for WAL that is gone; its two times are equal until a message has come.
  * The stream is cut inside a record only at the end of a page; and a receiver that has got nothing yet stands at the start of a segment.
+ * A server without lease_guard is as open as one whose glass is broken.
  * A role without pg_monitor sees no sync_priority, and takes every standby for the awaited one. */
 #define READ_COLUMNS                                                                                                   \
     "SELECT pg_is_in_recovery(),"                                                                                      \
@@ -23,7 +24,7 @@
     " CASE WHEN current_setting('recovery_min_apply_delay') = '0' THEN pg_last_wal_replay_lsn() END - '0/0'::pg_lsn,"  \
     " CASE WHEN pg_has_role('pg_read_all_settings', 'usage') THEN current_setting('shared_preload_libraries') END,"    \
     " current_setting('archive_mode') <> 'off',"                                                                       \
-    " CASE WHEN current_setting('lease_guard.glass', true) = 'broken' AND NOT pg_is_in_recovery()"                     \
+    " CASE WHEN current_setting('lease_guard.glass', true) IS DISTINCT FROM 'whole' AND NOT pg_is_in_recovery()"       \
     "  THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END,"                                                       \
     " CASE WHEN current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery()"                        \
     "  AND current_setting('synchronous_commit') NOT IN ('off', 'local')"                                              \

@@ -147,3 +147,7 @@ def a_server_that_lost_its_guard_takes_no_writes(stage: Stage) -> None:
     stage.expect(server.execute("SELECT pg_is_in_recovery()") == [(True,)], "started by hand without its guard, the old primary is a standby")
     stage.expect_writes(not stage.lab.try_write("site-a"), "it refuses a write")
     stage.counts(lost=None)
+    server.stop()
+    (server.data_dir / "standby.signal").unlink()
+    server.start()
+    stage.await_health("critical", "site-a takes writes without a lease")
