@@ -127,8 +127,18 @@ void api_judge_unguarded(const struct state *s, const struct service *svc, struc
 {
     const char *site = state_site_name(s, svc->config.primary);
     enum obstacle obstacle = service_own_opinion(s, svc, svc->config.primary)->obstacle;
-    site_id standby = standby_unproven(s, svc);
+    site_id standby = standby_unproven(s, svc), rival = rival_before_first_lease(s, svc);
 
+    if (rival != SITE_NONE) {
+        api_say(
+            out, API_CRITICAL,
+            "the services file calls %s the primary, but %s is no standby: each may have writes that the other lacks",
+            site, state_site_name(s, rival));
+        api_way_out(out, "the server with the higher timeline (pg_controldata) was promoted later: stop the other, and "
+                         "keep its data directory. Correct `primary`, apply, restart the primary if it refuses writes, "
+                         "and make the other its standby");
+        return;
+    }
     if (obstacle == OBSTACLE_NONE && standby != SITE_NONE) {
         api_say(out, service_enforced(svc) ? API_CRITICAL : API_WARNING,
                 "%s: %s gets its first lease when %s is seen to be a standby",
@@ -223,7 +233,8 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
         api_way_out(
             out,
             "stop PostgreSQL at %s. Each server may have writes that the other lacks: copy its data directory away, "
-            "and only then remove its lease_guard.break_glass, because coord may make it a standby at once",
+            "and only then start it with lease_guard and without lease_guard.break_glass, because coord may make it a "
+            "standby at once",
             rival);
     else if (!service_site_heard(s, svc, site))
         api_way_out(out, "start coordd at %s; if its server is lost for good, start %s, or coordctl promote SITE -s %s",

@@ -241,6 +241,8 @@ static const char *what_may_start(const struct state *s, const struct service *s
 {
     if (!svc->armed && change != SERVICE_ARM)
         return "no failover starts before coordctl arm";
+    if (svc->primary == SITE_NONE && svc->config.mode != MODE_SHADOW)
+        return "lease_guard refuses writes until the first lease; coordctl status says what that waits for";
     if (api_resume_stops_writes(s, svc))
         return "no standby is seen to stream, so replication: sync stops all writes; coordctl pause lets them go on";
     return svc->config.mode == MODE_SHADOW ? "no failover starts while its mode is shadow" : "a failover may start";

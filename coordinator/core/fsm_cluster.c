@@ -104,6 +104,11 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
             state_site_name(s, rival_stand_in(svc)));
         return;
     }
+    if (in->change == SERVICE_ARM && rival_before_first_lease(s, svc) != SITE_NONE) {
+        fsm_refuse(o, "%s is no standby, so the primary would get no lease and refuse writes: see coordctl status",
+                   state_site_name(s, rival_before_first_lease(s, svc)));
+        return;
+    }
     enforced = service_enforced(svc);
     svc->armed = svc->armed || in->change == SERVICE_ARM;
     svc->paused = in->change == SERVICE_PAUSE || (svc->paused && in->change == SERVICE_ARM);

@@ -30,7 +30,9 @@ const char *rejoin_objection(const struct state *s, service_id service, site_id 
         return "another node is this site's executor";
     if (!service_enforced(svc))
         return "the service is paused, in shadow or not armed: a person works on it";
-    if (svc->primary == site || svc->primary == SITE_NONE)
+    if (svc->primary == SITE_NONE)
+        return "the service has had no lease yet, so coord does not know which server has the newest writes";
+    if (svc->primary == site)
         return "its server is the service's primary";
     /* After the point of no return only what follows the first write may still be open. An undo promotes nobody, and its reconnect may be waiting for this very server. */
     if (operation_active(op) && !operation_only_follows(op) && op->state != OPERATION_UNDOING)

@@ -197,6 +197,21 @@ TEST_ON(the_standby_that_holds_up_the_first_lease_is_named, struct core *k)
     assert_int_equal(judge(k)->health, API_WARNING);
 }
 
+TEST_ON(a_second_primary_before_the_first_lease_is_critical_and_the_service_is_not_armed, struct core *k)
+{
+    struct opinion *other = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
+
+    core_app(k)->primary = SITE_NONE;
+    core_app(k)->lease = (struct lease){ 0 };
+    core_app(k)->armed = false;
+    other->role = ROLE_PRIMARY;
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_says(judge(k)->summary, "calls site-a the primary, but site-b is no standby");
+    assert_false(core_set(k, SERVICE_ARM));
+    other->role = ROLE_STANDBY;
+    assert_accepted(core_set(k, SERVICE_ARM), k);
+}
+
 TEST_ON(a_partner_that_stops_streaming_behind_an_unheard_holder_is_critical, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false), k);
