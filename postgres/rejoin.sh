@@ -1,7 +1,7 @@
 #!/bin/bash
 # Makes an old primary a standby of the new one: `coord-rejoin DATA_DIR BIN_DIR PRIMARY LOCAL SLOTS START...`. PRIMARY and LOCAL are libpq connection strings, START is the
 # program that starts the server. coordd runs it beside the server, as PostgreSQL's account, and only when the log says that another site leads. A person may run it too.
-# Without START it only tries its logins at PRIMARY, which may still be a standby, and changes nothing. Exit code 75: that server does not answer.
+# Without START it only tries its logins at PRIMARY, which may still be a standby, checks its own settings, and changes nothing. Exit code 75: that server does not answer.
 # SLOTS is a list with commas: this site's replication slot, then the slots of the other sites.
 #
 #   stop the server without a checkpoint (which would remove WAL) -> save and list its own writes beside DATA_DIR -> pg_rewind, or a new copy -> start and stream
@@ -541,15 +541,27 @@ keep_own_files() {
     sync "$begun"
 }
 
+find_settings() {
+    local file
+    ! file=$(grep -o 'config[-_]file=[^"]*' "$data/postmaster.opts" 2>/dev/null) || settings=(-c "$file")
+    [[ ${#settings[@]} -gt 0 || -e $data/postgresql.conf ]] || ! file=$(grep -o '"-D" "/[^"]*' "$data/postmaster.opts" 2>/dev/null) || settings=(-c "config_file=${file#*\" \"}/postgresql.conf")
+}
+
+# Prints the value at the next start. Nothing: there is none, or the files are in a place that only the start program knows.
+setting() { [[ ${#settings[@]} -eq 0 && ! -e $data/postgresql.conf ]] || "$bin/postgres" -C "$1" -D "$data" "${settings[@]}"; }
+
 # A primary ignores the target of a restore of long ago. A standby would stop there, promote itself, and put a false timeline into the archive.
-forget_recovery_target() {
+forget_recovery_target() { ! grep -q ^recovery_target "$data/postgresql.auto.conf" || sed -i /^recovery_target/d "$data/postgresql.auto.conf"; }
+
+# Fails for a setting that keeps a standby from following, or from taking logins. What forget_recovery_target will remove at a primary does not count.
+check_settings() {
     local name value
-    ! grep -q ^recovery_target "$data/postgresql.auto.conf" || sed -i /^recovery_target/d "$data/postgresql.auto.conf"
-    [[ ${#settings[@]} -gt 0 || -e $data/postgresql.conf ]] || return 0 # its other files are in a place that only its start program knows
     for name in recovery_target{,_lsn,_name,_time,_xid,_timeline}; do
-        value=$("$bin/postgres" -C "$name" -D "$data" "${settings[@]}")
-        [ "${value:-latest}" = latest ] || fail "it could not follow the new primary: remove $name from its settings"
+        is_standby || ! grep -qs "^$name\b" "$data/postgresql.auto.conf" || continue
+        value=$(setting "$name")
+        [ "${value:-latest}" = latest ] || fail "as a standby it would stop following: remove $name from its settings"
     done
+    [ "$(setting hot_standby)" != off ] || fail "as a standby it would take no logins: set hot_standby = on"
 }
 
 follow_primary() { # in DIRECTORY
@@ -748,7 +760,7 @@ start_on_own_timeline() {
 is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.signal")" != "$seal_time" ]; }
 
 check_version
-[ ${#start[@]} -gt 0 ] || { try_logins; exit; }
+[ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; exit; }
 forget_needless_address
 ask_primary
 mkdir -p "$begun"
@@ -767,12 +779,11 @@ if is_standby; then # an earlier run got this far, perhaps following another pri
     if stands_still; then
         spare_held_replay
         may_rewrite
-        ! has_parted || treat_as_old_primary
+        if has_parted; then treat_as_old_primary; else forget_recovery_target; fi
     fi
 fi
-! file=$(grep -o 'config[-_]file=[^"]*' "$data/postmaster.opts" 2>/dev/null) || settings=(-c "$file")
-[[ ${#settings[@]} -gt 0 || -e $data/postgresql.conf ]] || ! file=$(grep -o '"-D" "/[^"]*' "$data/postmaster.opts" 2>/dev/null) || settings=(-c "config_file=${file#*\" \"}/postgresql.conf")
-is_standby || [ ! -d "$data" ] || forget_recovery_target
+find_settings
+is_standby || [ ! -d "$data" ] || { forget_recovery_target; check_settings; }
 if is_standby; then
     :
 elif [ -d "$data" ] && has_nothing_of_its_own; then

@@ -22,6 +22,15 @@ def end(pidfd):
 
 
 class HistoriesTest(Pair):
+    def test_a_standby_that_a_restore_has_tied_to_its_timeline_is_found_and_follows(self):
+        third = self.server(copy_of=self.old)
+        third.sql("ALTER SYSTEM SET recovery_target_timeline = 'current'")
+        third.stop()
+        self.part()
+        self.old = third
+        self.assertIn("remove recovery_target_timeline", self.trial())
+        self.assertIn("it is a standby; it streams on timeline 2", self.rejoin().stdout)
+
     def test_a_standby_that_has_parted_is_found_after_a_restart_and_never_starts_as_a_primary(self):
         third = self.server(copy_of=self.old)
         self.part(also=lambda: wait_until(lambda: third.sql("SELECT count(*) FROM orders WHERE id > 2000")[0][0] == 2, "the third server has them"))
