@@ -27,20 +27,29 @@ static const char look_sql[] =
     " current_setting('wal_retrieve_retry_interval'),"
     " (SELECT setting::int > " RETRY_INTERVAL_MS " FROM pg_settings WHERE name = 'wal_retrieve_retry_interval')";
 
+/* lease_guard shows the setting as on from the moment of a promotion until it opens. */
+#define WHEN_NO_WRITES_SQL                                                                                             \
+    " WHEN (SELECT reset_val::bool FROM pg_settings WHERE name = 'default_transaction_read_only')"                     \
+    "  THEN 'the promoted server would refuse writes; set default_transaction_read_only = off there'"                  \
+    " WHEN NOT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"                             \
+    "  WHERE nspname = 'coord' AND relname = 'canary' AND has_schema_privilege(n.oid, 'USAGE')"                        \
+    "  AND has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'INSERT')"                              \
+    "  AND has_table_privilege(c.oid, 'UPDATE'))"                                                                      \
+    "  THEN format('%s cannot write coord.canary in database %s; see setup.sql', current_user, current_database())"
+/* SQL has no way to ask for a locale but to use it. So this gives no row, or PROMOTE_NO_LOCALE. */
+#define LOCALES_SQL                                                                                                    \
+    " (SELECT name FROM (SELECT datcollate FROM pg_database UNION SELECT datctype FROM pg_database) locales(name)"     \
+    "  WHERE set_config('lc_time', name, true) IS NULL)"
+
+const char *const promote_outage_sql = "SELECT coalesce(CASE" WHEN_NO_WRITES_SQL " END," LOCALES_SQL ")";
+
 /* A reload never overrides the command line. Only the first flaw is told, so those that people may keep for long come last. */
 const char *const promote_flaw_sql =
     "SELECT coalesce(" SESSION_RELOAD_FLAW_SQL ","
     " (SELECT 'coordd cannot change ' || name || '; move it from the command line of PostgreSQL to postgresql.conf'"
     "  FROM pg_settings WHERE name IN ('primary_conninfo', 'synchronous_standby_names')"
     "  AND source = 'command line' AND setting <> '' LIMIT 1),"
-    /* lease_guard shows the setting as on from the moment of a promotion until it opens. */
-    " CASE WHEN (SELECT reset_val::bool FROM pg_settings WHERE name = 'default_transaction_read_only')"
-    "  THEN 'the promoted server would refuse writes; set default_transaction_read_only = off there'"
-    " WHEN NOT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
-    "  WHERE nspname = 'coord' AND relname = 'canary' AND has_schema_privilege(n.oid, 'USAGE')"
-    "  AND has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'INSERT')"
-    "  AND has_table_privilege(c.oid, 'UPDATE'))"
-    "  THEN format('%s cannot write coord.canary in database %s; see setup.sql', current_user, current_database())"
+    " CASE" WHEN_NO_WRITES_SQL
     " WHEN current_setting('restore_command') ~ '%f\\.partial|barman-wal-restore.* (-P|--partial)'"
     "  THEN 'a partial segment can replace newer WAL, and a promotion then loses writes; correct restore_command'"
     " WHEN current_setting('restore_command') ~ '(^|[ /])(ssh |(scp|rsync) .*\\w:)'"
@@ -48,10 +57,7 @@ const char *const promote_flaw_sql =
     "  THEN 'PostgreSQL stops when ssh cannot reach the archive (exit code 255); end restore_command with || exit 1'"
     " WHEN has_database_privilege('public', current_database(), 'CONNECT')"
     "  THEN format('any client could lock the catalogs of database %s; keep clients out of it, as setup.sql does',"
-    "  current_database()) END,"
-    /* SQL has no way to ask for a locale but to use it. So this gives no row, or PROMOTE_NO_LOCALE. */
-    " (SELECT name FROM (SELECT datcollate FROM pg_database UNION SELECT datctype FROM pg_database) locales(name)"
-    "  WHERE set_config('lc_time', name, true) IS NULL),"
+    "  current_database()) END," LOCALES_SQL ","
     " (SELECT 'the old primary could not follow it afterwards; give both servers the same ' || name"
     "  FROM current_setting('lease_guard.higher_limit', true) name, pg_stat_wal_receiver"
     "  WHERE name <> '' AND status = 'streaming' AND last_msg_send_time <> last_msg_receipt_time"

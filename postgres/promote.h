@@ -23,6 +23,10 @@ struct session *promote_begin(struct session_request request);
 /* One cell, at a standby: why a failover would hang in its sever or at its first write, and the fix. No row or null: nothing was found.
  * $1: the replication slot that the standby must use; "" for an asynchronous service. */
 extern const char *const promote_flaw_sql;
-#define PROMOTE_NO_LOCALE "22023" /* the SQLSTATE of that query where the host lacks the locale of a database */
+/* One row of one cell: null, or one of those flaws that would leave clients without their database after the promotion. */
+extern const char *const promote_outage_sql;
+#define PROMOTE_NO_LOCALE "22023" /* the SQLSTATE of both queries where the host lacks the locale of a database */
+/* What to say then. Takes the server's error. */
+#define PROMOTE_NO_LOCALE_FORMAT "its host lacks the locale of a database (%s); install it, and restart PostgreSQL"
 
 #endif

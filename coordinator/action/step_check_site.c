@@ -1,4 +1,4 @@
-/* At the target of a switchover, while the primary still takes writes: runs the checks of the takeover's steps, one after the other. A planned move should
+/* At the target of a switchover, while the primary still takes writes: asks the server whether it would take writes, and runs the checks of the takeover's steps. A planned move should
  * not take the database to a site where the application cannot follow it (record 85). All failing steps are named, since one `skip` passes over them all. */
 #include <stdlib.h>
 
@@ -9,6 +9,7 @@
 #include "core/plan.h"
 #include "io/clock.h"
 #include "node/runner.h"
+#include "postgres/promote.h"
 
 struct check_site {
     struct runner runner; /* for attempt_end() of `check` alone */
@@ -108,17 +109,42 @@ static void on_check_ended(void *ctx)
     step_pause_begin(&((struct check_site *)ctx)->pause, 1, take_result);
 }
 
+static void on_server_answer(struct attempt *check, const struct pg_result *result, const struct error *err)
+{
+    if (err != NULL && result != NULL && text_equal(result->sqlstate, PROMOTE_NO_LOCALE))
+        step_end_failed(check, PROMOTE_NO_LOCALE_FORMAT, TEXT_SHORT(err->text, 120));
+    else if (err != NULL)
+        step_end_failed(check, "%s", err->text);
+    else if (result->row_count == 1 && result->cells[0][0] != NULL)
+        step_end_failed(check, "%s", result->cells[0][0]);
+    else
+        step_end_ok(check, "it would take writes");
+}
+
+static void check_server(struct attempt *a)
+{
+    struct check_site *c = a->self;
+
+    c->check = (struct attempt){ .step = a->step,
+                                 .name = "PostgreSQL",
+                                 .runner = &c->runner,
+                                 .env = a->env,
+                                 .t0_us = clock_now_us(),
+                                 .deadline_ms = PLAN_CHECK_MS };
+    step_waits(a, "PostgreSQL at %s", a->site_name);
+    step_query(&c->check, a->local->conninfo, NULL, PLAN_CHECK_MS, promote_outage_sql, on_server_answer);
+}
+
 static void begin(struct attempt *a)
 {
     struct check_site *c;
 
-    if (step_site(a) == NULL)
+    if (step_site(a) == NULL || !step_has_local(a))
         return;
     a->self = c = step_memory(sizeof *c);
     c->runner.ops = (struct runner_ops){ .ctx = c, .wake = on_check_ended };
-    c->check.ended = true; /* none is under way */
     step_pause_init(&c->pause, a);
-    next(a);
+    check_server(a);
 }
 
 /* Between two checks, next() or end() is about to run. */
@@ -126,8 +152,12 @@ static void cancel(struct attempt *a)
 {
     struct check_site *c = a->self;
 
-    if (!c->check.ended)
+    if (c->check.ended)
+        return;
+    if (c->check.step == STEP_TAKEOVER)
         exec_cancel(a->env->exec, &c->check);
+    else
+        step_cancel(&c->check);
 }
 
 const struct step_method step_check_site = { .begin = begin, .cancel = cancel };

@@ -70,7 +70,7 @@ static const struct plan_step steps[STEP_COUNT] = {
                          .way = PLAN_WAY_SKIP,
                          .by_hand = "start PostgreSQL there; or restore primary_conninfo by hand" },
     [STEP_CHECK_SITE] = { .needs = BIT(STEP_TAKEOVER), /* the early ones: no others are there yet */
-                          .deadline_ms = (TAKEOVER_MAX + 1) * PLAN_CHECK_MS,
+                          .deadline_ms = (TAKEOVER_MAX + 2) * PLAN_CHECK_MS,
                           .retry_ms = 5000,
                           .what = PHRASE_WAIT_CHECK_SITE,
                           .way = PLAN_WAY_ABORT_OR_SKIP },

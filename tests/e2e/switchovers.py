@@ -251,7 +251,11 @@ def a_planned_move_waits_while_the_application_could_not_follow(stage: Stage) ->
         return service["operation"]
 
     (lab.b.directory / "appctl").chmod(0o644)
-    held_up("site-b", "check of app: ")
+    lab.server("site-b").execute("ALTER SYSTEM SET default_transaction_read_only = on")
+    lab.server("site-b").execute("SELECT pg_reload_conf()")
+    held_up("site-b", "check of PostgreSQL, app: the promoted server would refuse writes")
+    lab.server("site-b").execute("ALTER SYSTEM RESET default_transaction_read_only")
+    lab.server("site-b").execute("SELECT pg_reload_conf()")
     (lab.b.directory / "appctl").chmod(0o755)
     stage.moved(PATIENCE_S)
     stage.counts(lost=0)
