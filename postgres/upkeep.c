@@ -9,14 +9,19 @@
 
 /* Rights cannot be granted at a standby, so a missing one must be found while there is a primary. allow_alter_system came with
  * PostgreSQL 17. */
-const char *const upkeep_sql =
+const char *const upkeep_obstacle_sql =
     "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'no_rights'"
-    " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END,"
-    /* The remark. */
-    " coalesce((SELECT format('database %s is near a wraparound of its transaction or multixact ids,"
+    " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END";
+
+const char *const upkeep_remark_sql =
+    "SELECT coalesce((SELECT format('database %s is near a wraparound of its transaction or multixact ids,"
     " which stops writes at any site. End old transactions, and VACUUM it', datname) FROM pg_database"
     /* -2 marks the remains of a DROP DATABASE, whose age does not count. */
     "  WHERE datconnlimit <> -2 AND greatest(age(datfrozenxid), mxid_age(datminmxid)) > " ID_AGE_MAX " LIMIT 1),"
+    " (SELECT format('its unused replication slot %s stops the vacuum of the primary."
+    " Drop the slot at this standby, or start what streams from it', slot_name) FROM pg_replication_slots"
+    "  WHERE pg_is_in_recovery() AND current_setting('hot_standby_feedback')::bool AND NOT active"
+    "  AND xmin IS NOT NULL LIMIT 1),"
     /* An old primary keeps its last statistics while it is a standby. */
     " CASE WHEN NOT pg_is_in_recovery() AND EXISTS (SELECT FROM pg_class WHERE relname = 'canary'"
     "  AND pg_stat_get_dead_tuples(oid) > " DEAD_CANARIES_MAX ")"

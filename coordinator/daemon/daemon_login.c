@@ -43,29 +43,38 @@ static void on_flaw(void *ctx, const struct pg_result *result, const struct erro
     else if (text_equal(result->sqlstate, NO_PRIVILEGE))
         text_set(guard->flaw, sizeof guard->flaw, "%s; repeat the GRANTs of setup.sql at the primary", err->text);
     else if (text_equal(result->sqlstate, PROMOTE_NO_LOCALE))
-        text_set(guard->flaw, sizeof guard->flaw,
-                 "its host lacks the locale of a database (%s); install it, and restart PostgreSQL",
-                 TEXT_SHORT(err->text, 120));
+        text_set(guard->flaw, sizeof guard->flaw, PROMOTE_NO_LOCALE_FORMAT, TEXT_SHORT(err->text, 120));
     if (err == NULL && guard->login_slot[0] != '\0')
         pg_query_begin(guard->login, standby_names_flaw_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_names_flaw, guard);
     else
         pg_close(guard->login);
 }
 
-/* If the query fails, the previous finding is kept, as after a busy server has refused the login. */
-static void on_rights(void *ctx, const struct pg_result *result, const struct error *err)
+static void on_remark(void *ctx, const struct pg_result *result, const struct error *err)
 {
     struct daemon_guard *guard = ctx;
     const char *slot = guard->login_slot;
 
-    if (err == NULL && result->row_count == 1 && result->column_count == 2 && result->cells[0][0] != NULL) {
-        guard->login_found = obstacle_from_word(result->cells[0][0]);
-        text_set(guard->remark, sizeof guard->remark, "%s", result->cells[0][1] != NULL ? result->cells[0][1] : "");
-    }
-    if (err == NULL)
-        pg_query_begin(guard->login, promote_flaw_sql, &slot, 1, LOGIN_TIMEOUT_MS, on_flaw, guard);
-    else
+    if (err != NULL && !text_equal(result->sqlstate, NO_PRIVILEGE)) {
         pg_close(guard->login);
+        return;
+    }
+    text_set(guard->remark, sizeof guard->remark, "%s",
+             err == NULL ? flaw_in(result) : "the role of coordd is not in pg_monitor; see setup.sql");
+    pg_query_begin(guard->login, promote_flaw_sql, &slot, 1, LOGIN_TIMEOUT_MS, on_flaw, guard);
+}
+
+/* If a query fails, the previous findings are kept, as after a busy server has refused the login. */
+static void on_rights(void *ctx, const struct pg_result *result, const struct error *err)
+{
+    struct daemon_guard *guard = ctx;
+
+    if (err != NULL || flaw_in(result)[0] == '\0') {
+        pg_close(guard->login);
+        return;
+    }
+    guard->login_found = obstacle_from_word(flaw_in(result));
+    pg_query_begin(guard->login, upkeep_remark_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_remark, guard);
 }
 
 /* If the directory cannot be looked at, the previous obstacle is kept. Every step looks at it too, and would fail in the same way. */
@@ -78,7 +87,7 @@ static void on_backend(void *ctx, const struct data_dir_state *state, const stru
         guard->boxed_in = state->boxed_in;
         guard->login_own = true;
         daemon_bin_dir_try(&guard->bin_dir, &guard->daemon->loop, pg_major(guard->login));
-        pg_query_begin(guard->login, upkeep_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_rights, guard);
+        pg_query_begin(guard->login, upkeep_obstacle_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_rights, guard);
         return;
     }
     if (err->status == STATUS_NOT_FOUND) {

@@ -1,6 +1,7 @@
 """Servers that archive their WAL."""
 from __future__ import annotations
 
+import os
 import shutil
 
 from tests.e2e.rejoins import await_whole
@@ -49,6 +50,27 @@ def status_warns_of_a_primary_whose_archive_command_fails_or_tests_too_late(stag
     primary.execute("SELECT pg_reload_conf()")
     lab.until(lambda: primary.execute("SELECT pg_switch_wal()") and primary.execute("SELECT last_failed_time > now() - interval '1 s' FROM pg_stat_archiver")[0][0], 30, "a failure")
     lab.until(lambda: "app at site-a: WAL does not reach the backups" in str(lab.node("site-a").status()), 30, "its warning")
+
+
+@scenario(timing=QUIET)
+def status_warns_of_an_archive_that_gets_nothing_and_of_a_slot_that_stops_the_vacuum(stage: Stage) -> None:
+    lab, primary, standby = stage.lab, stage.lab.server("site-a"), stage.lab.server("site-b")
+    for server in (standby, primary):
+        for setting in ("archive_mode = on", "hot_standby_feedback = on"):  # without a command nothing fails, as with one that hangs
+            server.execute(f"ALTER SYSTEM SET {setting}")
+        server.stop()
+        server.start()
+    lab.stream_from_slot("site-b")
+    lab.until(lambda: primary.execute("SELECT 1 FROM pg_replication_slots WHERE xmin IS NOT NULL"), 30, "feedback in the slot")
+    standby.stop()
+    primary.execute("CHECKPOINT")
+    lab.processes.run(["cp", "-a", str(primary.data_dir / "pg_replslot/site_b"), str(standby.data_dir / "pg_replslot")])  # as after a switchover
+    standby.start()
+    primary.execute("SELECT pg_switch_wal()")
+    for waiting in primary.data_dir.glob("pg_wal/archive_status/*.ready"):
+        os.utime(waiting, (0, 0))
+    lab.until(lambda: "app at site-a: WAL does not reach the backups" in str(lab.node("site-a").status()), 30, "the warning of the archive")
+    lab.until(lambda: "app at site-b: its unused replication slot site_b" in str(lab.node("site-b").status()), 30, "the warning of the slot")
 
 
 @scenario(timing=QUIET, restarts=True, rejoins=True)
