@@ -386,10 +386,15 @@ static void begin_now(struct attempt *a)
 static void check(struct attempt *a)
 {
     struct step_line *line = a->env->line;
-    int64_t now_us = clock_now_us(), at_us = line->check_us > now_us ? line->check_us : now_us;
+    int64_t wait_ms = (line->check_us - clock_now_us()) / 1000;
 
-    line->check_us = at_us + CHECK_PAUSE_US;
-    step_sleep(a, (uint32_t)((at_us - now_us) / 1000), begin_now);
+    if (wait_ms > 0) { /* many planned moves may check at once, and the time in line is not Cloudflare's fault */
+        a->deadline_ms += (uint32_t)wait_ms;
+        step_sleep(a, (uint32_t)wait_ms, check);
+        return;
+    }
+    line->check_us = clock_now_us() + CHECK_PAUSE_US;
+    begin_now(a);
 }
 
 /* Seven steps that are refused again and again would use up that limit, and lock the user out of the dashboard as well. So they take turns. */

@@ -41,6 +41,8 @@ static void start(struct exec *exec, struct runner *runner, char **argv, const s
     a->runner = runner;
     a->t0_us = clock_now_us();
     a->deadline_ms = 55000; /* kubectl starts slowly, and steps at Route 53 wait in line */
+    if (getenv("DEADLINE_MS") != NULL)
+        a->deadline_ms = (uint32_t)strtoul(getenv("DEADLINE_MS"), NULL, 10);
     a->epoch = strtoull(argv[5], NULL, 10);
     text(a->config.name, NAME_MAX_BYTES, "app");
     a->config.site_count = a->config.takeover_count = 1;

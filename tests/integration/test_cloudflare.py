@@ -93,9 +93,9 @@ class Cloudflare(unittest.TestCase):
 
     def test_the_checks_of_many_services_leave_most_of_the_rate_limit_to_the_steps(self) -> None:
         before = time.monotonic()
-        with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
-            self.assertEqual(self.point_at("site-b", 5, steps=2), (True, "nothing is in the way\nnothing is in the way"))
-        self.assertGreater(time.monotonic() - before, 2.9)
+        with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53", DEADLINE_MS="8000"):  # the last one waits for longer than that
+            self.assertEqual(self.point_at("site-b", 5, steps=4), (True, "\n".join(["nothing is in the way"] * 4)))
+        self.assertGreater(time.monotonic() - before, 8.9)
 
     def test_steps_that_keep_being_refused_take_turns(self) -> None:
         before = time.monotonic()
