@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/shape.h"
 #include "base/text.h"
+#include "io/sigv4.h"
 #include "io/xml.h"
 
 #define LIST "ListResourceRecordSetsResponse"
@@ -314,6 +315,7 @@ void route53_read_error(const char *xml, size_t length_bytes, char *out, size_t 
         text_set(out, capacity_bytes, "%s", err.text);
     else
         text_set(out, capacity_bytes, "%s: %s", a.code, a.message);
+    sigv4_cut_token(out);
 }
 
 bool route53_read_change(const char *xml, size_t length_bytes, char *out, size_t capacity_bytes)

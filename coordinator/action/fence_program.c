@@ -49,6 +49,17 @@ enum power fence_program_reads(const struct child_result *result)
     return result->exit_code == 0 && strstr(result->output, "Status: ON") != NULL ? POWER_ON : POWER_UNKNOWN;
 }
 
+/* The library of the fence agents prints the whole command that it could not start, with the password from a password_script. */
+static void cut_arguments(char *errors, const char *words)
+{
+    char *at = strstr(errors, words);
+
+    if (at == NULL)
+        return;
+    at += strlen(words);
+    at[strcspn(at, " ")] = '\0';
+}
+
 void fence_program_said(const struct allowed_program *program, const struct child_result *result, char *out,
                         size_t capacity_bytes)
 {
@@ -68,6 +79,8 @@ void fence_program_said(const struct allowed_program *program, const struct chil
         for (const char *at = strstr(result->errors, option); at != NULL; at = strstr(at + 1, option))
             memset(errors + (at - result->errors) + (value - option), '*', strlen(value));
     }
+    cut_arguments(errors, "Unable to run ");      /* fencing.py */
+    cut_arguments(errors, "Cannot run command "); /* fencing_snmp.py */
     child_last_words(&(struct child_result){ .output = result->output, .errors = errors }, out, capacity_bytes);
 }
 

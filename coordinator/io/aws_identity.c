@@ -214,6 +214,7 @@ static bool read_sts(struct identity *i, const char *body, size_t length_bytes, 
     good = xml_read(body, length_bytes, on_element, a, &err) == STATUS_OK &&
            put_keys(&i->fresh, a->id, a->secret, a->token, a->until);
     text_set(i->new_who, sizeof i->new_who, "%s", a->arn);
+    sigv4_cut_token(a->message);
     if (!good)
         text_set(why, why_bytes, "%s: %s", a->code[0] != '\0' ? a->code : "no answer of STS", a->message);
     explicit_bzero(a, sizeof *a);

@@ -320,9 +320,10 @@ enum status pg_conninfo_follow(const char *conninfo, const char *host, const cha
 {
     char *message = NULL;
     PQconninfoOption *parsed = PQconninfoParse(conninfo, &message);
-    enum status status = parsed == NULL ? parse_failed(message, err)
-                                        : follow(parsed, host, address, port, authority, out, capacity_bytes, err);
+    enum status status = parsed == NULL ? parse_failed(message, err) : values_check(parsed, err);
 
+    if (status == STATUS_OK)
+        status = follow(parsed, host, address, port, authority, out, capacity_bytes, err);
     PQfreemem(message);
     PQconninfoFree(parsed);
     return status;

@@ -93,3 +93,11 @@ void sigv4_sign(const struct sigv4 *by, const struct sigv4_request *request, cha
              "Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s", by->key_id, scope,
              names, hashed);
 }
+
+void sigv4_cut_token(char *message)
+{
+    char *header = strstr(message, "x-amz-security-token:");
+
+    if (header != NULL)
+        *header = '\0';
+}

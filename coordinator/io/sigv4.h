@@ -35,4 +35,7 @@ void sigv4_sign(const struct sigv4 *by, const struct sigv4_request *request, cha
 #define SIGV4_HMAC_BYTES 65
 void sigv4_hmac(const char *key, const char *text, char out[SIGV4_HMAC_BYTES]);
 
+/* When a signature does not match, Amazon's message repeats the signed headers. Ends `message` before the session token. */
+void sigv4_cut_token(char *message);
+
 #endif

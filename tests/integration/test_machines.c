@@ -144,6 +144,17 @@ TEST(a_program_that_is_no_agent_is_not_quoted)
     assert_null(strstr(said, "hunter2"));
 }
 
+TEST(the_arguments_of_a_command_that_an_agent_could_not_start_are_not_shown)
+{
+    const struct child_result result = { .output = "",
+                                         .errors = "ERROR: Cannot run command snmpget -A 'hunter2' pdu\n" };
+    char said[200];
+
+    fence_program_said(&(struct allowed_program){ .show_output = true }, &result, said, sizeof said);
+    assert_says(said, "Cannot run command snmpget");
+    assert_null(strstr(said, "hunter2"));
+}
+
 /* A script that could not read the id may be talking to any machine. */
 TEST(an_agent_that_prints_the_line_without_an_id_gets_no_order)
 {

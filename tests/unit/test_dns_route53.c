@@ -170,6 +170,15 @@ TEST(both_kinds_of_errors_are_told)
     }
 }
 
+TEST(an_error_that_repeats_the_signed_headers_shows_no_token)
+{
+    static const char xml[] = "<Error><Code>No</Code><Message>host:a x-amz-security-token:hunter2</Message></Error>";
+    char out[200];
+
+    route53_read_error(xml, strlen(xml), out, sizeof out);
+    assert_string_equal(out, "No: host:a ");
+}
+
 TEST(a_change_is_named)
 {
     static const char xml[] =
