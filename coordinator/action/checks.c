@@ -20,8 +20,9 @@
 
 struct checked {
     uint64_t config_version;
-    uint64_t passed_version; /* of the configuration, if all steps passed in the last round; else 0 */
+    uint64_t passed_version; /* of the configuration, if its DNS steps passed in the last round; else 0 */
     epoch_t epoch;
+    uint8_t failed_place; /* of the step or receiver that `why` is about */
     int64_t ended_us;
     bool settled;                                     /* else some checks have left things out */
     bool of_receiver;                                 /* `why` is about a receiver, not a step */
@@ -53,20 +54,32 @@ static bool is_due(const struct checks *c, const struct service *svc, service_id
            clock_now_us() - last->ended_us >= rest_ms * 1000;
 }
 
+static bool has_dns_from(const struct service_config *config, unsigned place)
+{
+    for (; place < config->takeover_count; place++) {
+        const struct action *action = action_named(config->takeover[place].action);
+
+        if (action != NULL && action->points_dns)
+            return true;
+    }
+    return false;
+}
+
 static void conclude(struct checks *c, const char *why)
 {
     const struct attempt *a = &c->attempt;
     struct checked *last = &c->services[a->service];
 
-    if (why != NULL && last->why[0] == '\0')
+    if (why != NULL && (last->why[0] == '\0' || last->failed_place != a->takeover))
         log_event(LOG_LEVEL_WARNING, "check_failed", "service=%s step=%s reason=%s", a->config.name, a->name, why);
     last->why[0] = '\0';
+    last->failed_place = a->takeover;
     last->of_receiver = why != NULL && a->takeover >= a->config.takeover_count;
     if (why != NULL)
         text_set(last->why, sizeof last->why, "check of %s %s: %s", last->of_receiver ? "receiver" : "step", a->name,
                  why);
     if (why != NULL && !last->of_receiver)
-        last->passed_version = 0;
+        last->passed_version = has_dns_from(&a->config, a->takeover) ? 0 : last->config_version;
     last->beyond_drill =
         why != NULL && !last->of_receiver && action_named(a->config.takeover[a->takeover].action)->checks_beyond_drill;
     last->ended_us = clock_now_us();
@@ -229,7 +242,7 @@ void checks_lack(const struct checks *c, bool only_beyond_drill, action_lack emi
 {
     const struct state *s = c->config.state(c->config.ctx);
     struct allowed_lack lack = {
-        .fix = "mend what the check names (docs/steps.md); the check runs again within a minute"
+        .fix = "mend what the check names (docs/steps.md); it runs again after 30 s, when its turn comes"
     };
 
     for (unsigned i = 0; i < s->service_end; i++)
@@ -240,7 +253,7 @@ void checks_lack(const struct checks *c, bool only_beyond_drill, action_lack emi
         }
 }
 
-bool checks_pass(const struct checks *c, service_id service)
+bool checks_dns_passed(const struct checks *c, service_id service)
 {
     return c->services[service].passed_version == c->config.state(c->config.ctx)->services[service].config_version;
 }

@@ -21,8 +21,8 @@ struct checks_config { /* all borrowed until closed */
 struct checks *checks_create(const struct checks_config *config);
 /* Calls `emit` for each service whose last check failed. */
 void checks_lack(const struct checks *c, bool only_beyond_drill, action_lack emit, void *ctx);
-/* True if all steps of the service, as it is configured now, passed their last checks. */
-bool checks_pass(const struct checks *c, service_id service);
+/* True if the DNS steps of the service, as it is configured now, passed their last checks. */
+bool checks_dns_passed(const struct checks *c, service_id service);
 /* `closed` fires once, later; `c` is gone then. */
 void checks_close(struct checks *c, void (*closed)(void *ctx), void *ctx);
 

@@ -21,10 +21,10 @@ struct check_site {
     char first_reason[PHRASE_MAX_BYTES];
 };
 
-/* DNS providers ration requests, and many services may move at once. So a DNS step is checked again only if the node's regular checks do not pass. */
+/* DNS providers ration requests, and many services may move at once. So a DNS step is checked again only if it has not passed the node's regular checks. */
 static bool is_checked(const struct attempt *a, const struct action *action)
 {
-    return action->check != NULL && (!action->points_dns || !a->env->checks_pass(a->env->ctx, a->service));
+    return action->check != NULL && (!action->points_dns || !a->env->checks_dns_passed(a->env->ctx, a->service));
 }
 
 static void note_failure(struct check_site *c, const char *step, const char *reason)

@@ -160,7 +160,8 @@ unsigned api_judge_missing(const struct state *s, const struct api_node *node, s
     find_lacks(node, &found);
     *out = found.first;
     if (found.count > 1)
-        text_add(out->summary, sizeof out->summary, " (and %u more: event=not_listed in its log)", found.count - 1);
+        text_add(out->summary, sizeof out->summary, " (and %u more: event=not_listed or check_failed in its log)",
+                 found.count - 1);
     return found.count;
 }
 

@@ -51,11 +51,11 @@ static void host_finding(void *ctx, const char *service, char *out, size_t capac
     api_host_finding(((struct daemon *)ctx)->api, service, out, capacity_bytes);
 }
 
-static bool regular_checks_pass(void *ctx, service_id service)
+static bool dns_is_checked(void *ctx, service_id service)
 {
     const struct daemon *d = ctx;
 
-    return d->checks != NULL && checks_pass(d->checks, service);
+    return d->checks != NULL && checks_dns_passed(d->checks, service);
 }
 
 struct step_env daemon_step_env(struct daemon *d, const char *supervise_path)
@@ -73,7 +73,7 @@ struct step_env daemon_step_env(struct daemon *d, const char *supervise_path)
                               .promotion_objection = objects_to_promotion,
                               .target_is_ready = target_is_ready,
                               .host_finding = host_finding,
-                              .checks_pass = regular_checks_pass,
+                              .checks_dns_passed = dns_is_checked,
                               .guard_lsn = guard_lsn,
                               .rejoin_flaw = rejoin_flaw,
                               .last_primary_lsn = last_primary_lsn };

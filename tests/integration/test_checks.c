@@ -127,13 +127,26 @@ TEST(a_check_that_was_made_during_a_move_is_repeated_after_it)
     svc->operation = (struct operation){ .id = 1, .kind = OPERATION_SWITCHOVER, .state = OPERATION_PROMOTED };
     while (chat.connection_count == 0) /* the receiver comes after the step */
         (void)uv_run(&loop, UV_RUN_ONCE);
-    assert_true(checks_pass(checks, 0));
+    assert_true(checks_dns_passed(checks, 0));
     svc->config_version++;
-    assert_false(checks_pass(checks, 0));
+    assert_false(checks_dns_passed(checks, 0));
     svc->config_version--;
     svc->operation.state = OPERATION_DONE;
     await_lack("app: check of step role");
-    assert_false(checks_pass(checks, 0));
+}
+
+TEST(dns_counts_as_checked_unless_a_failure_comes_before_it)
+{
+    struct service *unhurt = add_service("unhurt", RECEIVER_PLAIN), *cut = add_service("cut", RECEIVER_PLAIN);
+
+    unhurt->config.site_count = cut->config.site_count = unhurt->config.takeover_count = 1;
+    unhurt->config.takeover[0] = cut->config.takeover[0] = (struct takeover_step){ .name = "warm", .action = "http" };
+    cut->config.takeover_count = 2;
+    cut->config.takeover[1] = (struct takeover_step){ .name = "dns", .action = "cloudflare" };
+    await_lack("unhurt: ");
+    await_lack("cut: ");
+    assert_true(checks_dns_passed(checks, 0));
+    assert_false(checks_dns_passed(checks, 1));
 }
 
 TEST(an_outage_does_not_clear_what_is_wrong_with_a_receiver)

@@ -64,8 +64,9 @@ TEST_ON(a_name_that_this_host_does_not_list_is_told_with_the_line_to_add, struct
         .with = "{\"zone\": \"a.org\", \"name\": \"x.a.org\", \"servers\": [\"10.0.0.1:53\"], \"key\": \"tsig\"}"
     };
     assert_int_equal(api_judge_missing(&k->state, &node, &out), 3);
-    assert_string_equal(out.summary, "service app: this host lists no program start-app (and 2 more: event=not_listed "
-                                     "in its log)");
+    assert_string_equal(
+        out.summary, "service app: this host lists no program start-app (and 2 more: event=not_listed or check_failed "
+                     "in its log)");
 }
 
 TEST_ON(a_node_whose_file_names_another_site_is_told, struct core *k)
