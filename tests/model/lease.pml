@@ -32,6 +32,9 @@
 #ifndef CALM
 #define CALM 0 /* 1: no server restarts, and no agent fences; 2: no process restarts either; with promises only */
 #endif
+#ifndef STOPS
+#define STOPS 0 /* 1: a person may stop the primary's server, and say so; with switches only */
+#endif
 #ifndef OPERATORS
 #define OPERATORS 0 /* a person may vouch for the old site; with promises only */
 #endif
@@ -122,6 +125,7 @@ typedef view_t { /* what the site's node has applied: any prefix of the log, but
     unsigned switched : 2;
 };
 view_t view[2];
+bit new_life[2]; /* the site's node has applied no entry that it submitted in this life of its server; only where a person stops servers */
 #ifdef BROKEN_STATE_GOES_BACK
 view_t saved[2]; /* the snapshot on the node's disk */
 #endif
@@ -525,12 +529,13 @@ inline apply_promote()
 
 /* The site's node applies what is in the log by now; after a restart of the node, too, before it acts on anything.
  * c: coordinator/node/node_log.c apply restore; coordinator/node/holder.c holds may_ask acts; coordinator/node/node.c node_acts; coordinator/node/node_watch.c announce_start;
- * coordinator/core/fsm_cluster.c fsm_node_started */
+ * coordinator/core/fsm_cluster.c fsm_node_started; coordinator/core/fsm.c fsm_time */
 inline node_applies(site_)
 {
-    view[site_].epoch != epoch || view[site_].switched != switched ||
+    new_life[site_] || view[site_].epoch != epoch || view[site_].switched != switched ||
     view[site_].acts != ((primary == (site_) && (lease == LIVE || !running)) || (primary == NONE && (site_) == A)) ->
     printf("the node at site %d has applied all\n", site_);
+    new_life[site_] = 0;
     view[site_].acts = (primary == (site_) && (lease == LIVE || !running)) || (primary == NONE && (site_) == A);
     view[site_].epoch = (view[site_].acts -> epoch : 0);
     view[site_].switched = (view[site_].acts -> switched : 0)
@@ -672,6 +677,7 @@ inline lose_grant()
 inline server_restarts(site_)
 {
     printf("the server at site %d restarts\n", site_);
+    new_life[site_] = STOPS;
     guard[site_].epoch = 0;
     guard[site_].closed = 0;
     guard[site_].bypass = 0;
@@ -684,6 +690,16 @@ inline server_restarts(site_)
 #endif
     EACH_AT(other_life, site_);
     question_dies(site_)
+}
+
+/* A person stops the old primary's server and says so; anything may start it again at once. The site's node learns nothing by that. The certificate counts
+ * for as long as the agent's does, so one bit stands for both. c: coordinator/core/fsm_lease.c fsm_operator_certificate */
+inline person_stops()
+{
+    running ->
+    server_restarts(primary);
+    printf("applied: certificate OPERATOR for epoch %d\n", epoch);
+    agent_proof = 1
 }
 
 #if RECOVERIES > 0
@@ -756,13 +772,16 @@ inline apply_switch()
 #endif
 }
 
-/* First the entry, then the bypass. c: coordinator/node/holder.c follow_enforcement; coordinator/daemon/daemon_guards.c guard_bypass */
+/* First the entry, then the bypass. c: coordinator/node/holder.c follow_enforcement knows_the_log; coordinator/daemon/daemon_guards.c guard_bypass */
 inline ask_bypass(site_)
 {
 #ifdef BROKEN_BYPASS_BEFORE_ENTRY
     switched < SWITCHES &&
 #else
     view[site_].switched % 2 == 1 &&
+#endif
+#ifndef BROKEN_BYPASS_ON_OLD_STATE
+    (!new_life[site_] || guard[site_].left > 0) &&
 #endif
     view[site_].acts && !guard[site_].bypass && guard[site_].bypass_asked == 0 ->
     printf("the node at site %d asks its server for bypass, epoch %d\n", site_, view[site_].epoch);
@@ -887,6 +906,9 @@ active proctype world()
     :: d_step { renew(1, A, 1); in_order(); CLAIM }
     :: d_step { renew(1, B, 1); in_order(); CLAIM }
 #endif
+#endif
+#if STOPS > 0
+    :: d_step { person_stops(); in_order(); CLAIM }
 #endif
 #if SWITCHES > 0
     :: d_step { apply_switch(); in_order(); CLAIM }

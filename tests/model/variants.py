@@ -15,6 +15,7 @@ class Bounds:
     promises: int = 0
     executors: int = 0  # changes of the executor at site B
     operators: int = 0
+    stops: int = 0  # a person stops the primary's server, and vouches for it
     recoveries: int = 0
     calm: int = 0  # 1: no server restarts and no agent fences; 2: no process restarts either
     steady: int = 0  # all clocks of one rate, no guest freezes
@@ -36,6 +37,7 @@ class Goal:
 
 
 SWITCHED = Bounds(epochs=2, switches=2)
+STOPPED = Bounds(epochs=2, switches=2, stops=1)
 RECOVERED = Bounds(epochs=3, recoveries=1)
 PROMISED = Bounds(epochs=2, promises=1)
 PROMISED_CALM = Bounds(epochs=2, promises=1, calm=2)
@@ -47,6 +49,7 @@ HOLDS: dict[str, Bounds] = {
     "always enforced": Bounds(transmissions=2, epochs=4),
     "paused and resumed": Bounds(epochs=3, switches=2),
     "paused and resumed, two renewals at once": Bounds(transmissions=2, epochs=2, switches=2),
+    "paused and resumed, a person stops the server": STOPPED,
     "the ttl is lowered": Bounds(transmissions=2, epochs=3, lowerings=1),
     "a forced recovery, and the old generation lives": RECOVERED,
     "promises": PROMISED,
@@ -63,6 +66,7 @@ HOLDS_DEEP: dict[str, Bounds] = {
 
 # Transitions that need promises, and bounds in which they can happen.
 FIRES: dict[str, Bounds] = {
+    "person_stops": STOPPED,
     "apply_recovery": RECOVERED,
     "old_generation_renews": RECOVERED,
     "node_joins": RECOVERED,
@@ -106,6 +110,7 @@ BROKEN: dict[str, Broken] = {
     "SWITCH_KEEPS_CERTIFICATES": Broken("pausing leaves the certificates", SWITCHED),
     "BYPASS_BEFORE_ENTRY": Broken("the guard is bypassed before the log says that nothing is enforced", SWITCHED),
     "REPORT_BEFORE_BYPASS_ENDS": Broken("enforcement is reported before the bypass has ended", SWITCHED),
+    "BYPASS_ON_OLD_STATE": Broken("a new life of a server is bypassed on a state from before that life", STOPPED),
     "CLOSE_LEAVES_BYPASS": Broken("closing a guard leaves its bypass", SWITCHED),
     "BYPASS_AFTER_CLOSE": Broken("a late bypass opens a guard that was closed for its epoch", SWITCHED),
     "STATE_GOES_BACK": Broken("a restarted node acts on its snapshot before it has caught up with the log", SWITCHED),
@@ -188,7 +193,6 @@ NOT_MODELLED: dict[str, str] = {
     "fsm_cluster_init": "once, before everything",
     "fsm_cluster_version": "what is written and how, not who may act",
     "fsm_quorum_back": "patience",
-    "fsm_time": "patience",
     "fsm_node_heard": "evidence: an operation may start at any time here",
     "fsm_opinion": "evidence",
     "fsm_gates_noted": "for people",
