@@ -126,12 +126,6 @@ BY_SEEDS = {
         (
             ('coordinator/node/holder.c', 'return inquiry->applied;', 'return true;'),
         )),
-    'acts_on_an_old_state': Mutant(
-        'a restarted node acts on its snapshot, before it has written an entry of its own',
-        (
-            ('coordinator/node/holder.c', 'return h->acts_from != 0 && s->applied_index >= h->acts_from;', 'return true;'),
-            ('coordinator/node/node.c', 'return n->acts_from != 0 && n->state->applied_index >= n->acts_from;', 'return true;'),
-        )),
     'lease_gets_shorter': Mutant(
         'a lowered ttl counts at once, while the guard may be open for the longer one',
         (
@@ -260,6 +254,12 @@ BY_RAFT_ROOM = {
 
 # Rules of the promises: found by test_failsafe.
 BY_FAILSAFE = {
+    'acts_on_an_old_state': Mutant(
+        'a restarted node acts on its snapshot, before it has written an entry of its own',
+        (
+            ('coordinator/node/holder.c', 'return h->acts_from != 0 && s->applied_index >= h->acts_from;', 'return true;'),
+            ('coordinator/node/node.c', 'return n->acts_from != 0 && n->state->applied_index >= n->acts_from;', 'return true;'),
+        )),
     'promises_are_not_outwaited': Mutant(
         'a node says that its promises are over as soon as the lease is',
         (
