@@ -2,7 +2,10 @@
 and no longer: its lease still runs."""
 from __future__ import annotations
 
+import os
 import shutil
+import signal
+import time
 from pathlib import Path
 
 from lab.machine import Machine
@@ -54,6 +57,22 @@ def a_fence_agent_that_hangs_is_ended_after_a_minute_and_asked_again(stage: Stag
     first = stage.lab.make_directory("calls") / "first"
     freeze_site_a_with_an_agent(stage, f'if [ "$action" = off ] && mkdir {first}; then sleep 600; fi')
     stage.lab.until(lambda: "60000 ms" in stage.lab.node("site-c").ctl_text("events"), 120, "the first call given up")
+    moved_by_device(stage)
+
+
+@scenario(timing={"ttl": "120s"}, nodes=("a1", "b1", "c1", "c2", "c3"))
+def a_node_that_stood_still_asks_the_log_before_it_switches_a_machine_off(stage: Stage) -> None:
+    """Somebody may have aborted the failover meanwhile."""
+    lab, b1 = stage.lab, stage.lab.node("site-b")
+    over = lab.work / "over"
+    frozen = f"grep -q '^State:.T' /proc/{lab.server('site-a').child.pid}/status"
+    freeze_site_a_with_an_agent(stage, f"while {frozen} && [ ! -e {over} ]; do sleep 0.1; done")
+    b1.await_log("step=switch_off site=site-a attempt=1", timeout_s=60)
+    os.kill(b1.child.pid, signal.SIGSTOP)
+    over.touch()
+    time.sleep(3)
+    os.kill(b1.child.pid, signal.SIGCONT)
+    b1.await_log("step=switch_off site=site-a attempt=2", timeout_s=30)
     moved_by_device(stage)
 
 

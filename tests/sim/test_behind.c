@@ -103,3 +103,55 @@ TEST(a_node_that_hears_the_leader_again_does_not_take_its_old_state_for_new)
     assert_int_equal(cut->node.state->services[0].primary, 0);
     end(w);
 }
+
+static void stand_still(struct simnode *n)
+{
+    simnode_pause(n);
+    world_run(n->world, 1100 * SIM_US_PER_MS);
+    simnode_resume(n);
+}
+
+static bool would_rejoin(struct simnode *n)
+{
+    struct node_service *own = &n->node.services[0];
+    bool announced;
+
+    arena_enter(&n->arena);
+    own->rejoin = REJOIN_LOOKS;
+    node_server_is_old(&n->node, 0, true, 0);
+    announced = own->rejoin == REJOIN_ANNOUNCED;
+    own->rejoin = REJOIN_NONE;
+    return announced;
+}
+
+TEST(a_node_that_stood_still_begins_no_rejoin_until_it_has_news)
+{
+    struct world *w = a_witness_of_five(1)->world;
+
+    stand_still(w->nodes[1]);
+    assert_true(node_knows_leader(&w->nodes[1]->node));
+    assert_false(would_rejoin(w->nodes[1]));
+    world_run(w, 5 * SIM_US_PER_S);
+    assert_true(would_rejoin(w->nodes[1]));
+    end(w);
+}
+
+TEST(an_entry_from_before_a_second_freeze_is_no_news)
+{
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct simnode *n = a_witness_of_five(seed);
+        struct world *w = n->world;
+
+        stand_still(n);
+        for (unsigned i = 0; i < 10000 && !n->node.absence.asking; i++)
+            world_run(w, 100);
+        assert_true(n->node.absence.asking);
+        n->clock.offset_us += 1100 * SIM_US_PER_MS; /* a freeze that is noticed before the answer arrives */
+        arena_enter(&n->arena);
+        node_turn(&n->node);
+        world_run(w, 3 * SIM_US_PER_S);
+        assert_false(node_was_away(&n->node));
+        assert_true(n->node.absence.asked_us >= n->node.absence.noticed_us); /* it has asked again */
+        end(w);
+    }
+}
