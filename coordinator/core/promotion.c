@@ -205,7 +205,7 @@ bool promotion_lacks_unleased_writes(const struct state *s, const struct operati
     if (fence->ended_ms - op->renewed_ms <= (int64_t)svc->config.max_lag_ms)
         return false;
     if (!fence->position.known) /* the server has stopped, and only a node that was in contact has told when */
-        return !operation_by_hand(op) && holder_was_away(s, svc);
+        return holder_was_away(s, svc);
     return standby->position.known && ahead(&fence->position, &standby->position);
 }
 

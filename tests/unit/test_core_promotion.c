@@ -308,14 +308,14 @@ TEST_ON(a_primary_that_enforced_its_lease_is_replaced_however_late_unless_it_was
     assert_int_equal(candidate(k), SITE_NONE);
 }
 
-TEST_ON(a_stopped_primary_without_a_lease_is_replaced_by_itself_only_if_its_node_has_stayed_in_contact, struct core *k)
+TEST_ON(a_stopped_primary_without_a_lease_is_replaced_only_if_its_node_has_stayed_in_contact, struct core *k)
 {
     assert_int_equal(candidate_after(k, false, 900000, 0), SITE_NONE);
     assert_accepted(core_heard(k, NODE_A, true), k);
     assert_int_equal(candidate(k), SITE_NONE);
     core_operation(k)->kind = OPERATION_PROMOTE;
-    assert_int_equal(candidate(k), B);
-    core_operation(k)->kind = OPERATION_FAILOVER;
+    assert_int_equal(candidate(k), SITE_NONE);
+    assert_true(promotion_lacks_too_much(&k->state, core_operation(k)));
     k->state.members[state_member_slot(&k->state, NODE_A)].heard_index = 1;
     assert_int_equal(candidate(k), B);
 }
