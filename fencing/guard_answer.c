@@ -140,6 +140,8 @@ static void read_status(struct cursor *c, struct guard_status *s)
     s->replayed_lsn = read_u64(after(c, " replayed_lsn="));
     s->end_lsn = read_u64(after(c, " end_lsn="));
     read_word(after(c, " obstacle="), s->obstacle, sizeof s->obstacle);
+    if (!c->bad && strncmp(c->at, " glass=", strlen(" glass=")) == 0)
+        s->glass_broken = read_bool(after(c, " glass="));
     if (c->bad || *c->at == '\0')
         return; /* this guard was never given a partner */
     s->order = read_u64(after(c, " order="));

@@ -28,6 +28,7 @@ struct guard_status {
     uint64_t refused_count;
     bool in_recovery;
     bool enforcing;
+    bool glass_broken; /* only a restart without lease_guard.break_glass ends the bypass */
     bool sealed;       /* started without lease_guard, the server would begin in recovery */
     uint64_t system;   /* the system identifier of its database */
     uint32_t timeline; /* with `lsn`: how far the server is (docs/lease_guard.md) */

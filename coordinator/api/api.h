@@ -66,7 +66,8 @@ struct api_node {
 struct api_promises {
     enum serving serving;
     bool glass_broken;           /* this node's server takes writes without any lease */
-    bool glass_elsewhere;        /* and it is not at the primary's site */
+    bool guard_silent;           /* so that may be over, until the next start */
+    bool glass_elsewhere;        /* the glass is broken at another site than the primary's */
     bool bypass_withheld;        /* as in struct holder_service */
     bool leaderless;             /* this node knows no leader at this moment */
     bool unheard_since_election; /* the last renewal is late, and older than the leader's term */

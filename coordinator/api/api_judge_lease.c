@@ -179,6 +179,12 @@ void api_judge_glass(const struct state *s, const struct service *svc, const str
 {
     const char *name = svc->config.name, *primary = state_site_name(s, svc->primary);
 
+    if (promises->guard_silent) {
+        api_say(out, API_CRITICAL,
+                "the glass is broken at this node's PostgreSQL, which does not answer now; the primary is %s", primary);
+        api_way_out(out, "remove lease_guard.break_glass from its data directory before you start it");
+        return;
+    }
     api_say(out, API_CRITICAL,
             "the glass is broken: this node's PostgreSQL takes writes without a lease, and nothing prevents a second "
             "primary");

@@ -109,12 +109,19 @@ static bool leads_with_partner(const struct daemon *d, service_id service)
     return partner_wanted(svc) && svc->primary == state_site(d->node.state, d->config->site);
 }
 
-/* The first of: a site that this node cannot probe, and what is wrong with the server beside it. */
+/* The first of: broken glass, a site that this node cannot probe, and what is wrong with the server beside it. */
 static void describe_trouble(struct daemon *d, service_id service, char *out, size_t capacity_bytes)
 {
     const char *name = d->node.state->services[service].config.name;
     const struct daemon_guard *guard = asked_guard(d, service);
 
+    if (guard != NULL && guard->glass_broken) { /* in a pause the log cannot tell that from a bypass */
+        text_set(out, capacity_bytes,
+                 "the server of %s at %s was started under broken glass: remove its lease_guard.break_glass before "
+                 "its next start",
+                 name, d->config->site);
+        return;
+    }
     for (unsigned site = 0; site < SITES_MAX; site++) {
         const char *why = prober_blind(d->prober, service, (site_id)site);
 
@@ -184,6 +191,7 @@ static void describe_lease(void *ctx, service_id service, struct api_promises *o
 
     api_describe_lease(&d->node, service, out);
     out->glass_broken = guard != NULL && guard->glass_broken;
+    out->guard_silent = guard != NULL && guard->silent[0] != '\0';
     out->glass_elsewhere =
         out->glass_broken && state_site(d->node.state, d->config->site) != d->node.state->services[service].primary;
     out->troubles = d->troubles;

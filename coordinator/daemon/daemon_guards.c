@@ -33,6 +33,7 @@ struct asked {
     struct daemon *daemon;
     service_id service;
     uint64_t token;
+    bool glass_broken;
     struct holder_guard guard; /* what it answered */
 };
 
@@ -68,7 +69,6 @@ static void guard_answered(struct asked *a, const struct holder_guard *guard, co
         note_answer(d, a->service, err);
         if (err != NULL)
             daemon_bin_dir_try(&local->bin_dir, &d->loop, 0);
-        local->glass_broken = local->glass_broken && (err != NULL || guard->bypass);
         holder_on_guard(&d->node.holder, d->node.state, a->service, a->token, guard);
     }
     free(a);
@@ -104,6 +104,7 @@ static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
     daemon_try_login(guard, svc->config.replication != REPLICATION_ASYNC ? slot : "");
     daemon_try_volumes(guard);
     follow_partner(a, guard);
+    guard->glass_broken = a->glass_broken;
     guard->lsn = a->guard.holding.lsn;
     a->guard.directory = guard->own_directory;
     a->guard.login = daemon_volume_fails(guard) ? OBSTACLE_VOLUME : guard->login_found;
@@ -158,6 +159,7 @@ static void on_status(void *ctx, const struct guard_answer *answer, const struct
         guard_answered(a, NULL, err);
         return;
     }
+    a->glass_broken = s->glass_broken;
     if (s->instance == guard->own) {
         own_guard_answered(a, guard);
         return;
@@ -183,8 +185,6 @@ static void note_effect(struct daemon *d, service_id service, const struct guard
     struct daemon_guard *guard = daemon_guard_of(d, service);
     const char *why = err == NULL ? "" : answer->reason[0] != '\0' ? answer->reason : status_word(err->status);
 
-    if (guard != NULL && text_equal(why, "break_glass"))
-        guard->glass_broken = true;
     if (guard != NULL && guard->glass_broken && err == NULL)
         return; /* such a server accepts `open` but cannot be closed: keep the refusal */
 

@@ -174,14 +174,14 @@ static void answer_status(struct fields *f, char *answer)
              "ok instance=%016" PRIx64 " state=%s epoch=" UINT64_FORMAT " deadline_us=" INT64_FORMAT
              " now_us=" INT64_FORMAT " closed_epoch=" UINT64_FORMAT " refused=" UINT64_FORMAT
              " in_recovery=%d enforcing=%d sealed=%d system=" UINT64_FORMAT " timeline=%u lsn=" UINT64_FORMAT
-             " replayed_timeline=%u replayed_lsn=" UINT64_FORMAT " end_lsn=" UINT64_FORMAT " obstacle=%s%s\n",
+             " replayed_timeline=%u replayed_lsn=" UINT64_FORMAT " end_lsn=" UINT64_FORMAT " obstacle=%s%s%s\n",
              s.instance,
              s.bypass ? "bypass"
              : s.open ? "open"
                       : "closed",
              s.epoch, s.deadline_us, now_us, s.closed_epoch, s.refused_before + s.refused_after, s.in_recovery,
              !s.bypass, guard_seal_present(), h.system, h.timeline, h.lsn, h.replayed_timeline, h.replayed_lsn,
-             h.end_lsn, h.obstacle, partner);
+             h.end_lsn, h.obstacle, s.break_glass ? " glass=1" : "", partner);
 }
 
 void guard_protocol_answer(char *line, size_t size, char answer[GUARD_ANSWER_BYTES_MAX])

@@ -94,6 +94,20 @@ def a_server_that_is_opened_by_hand_is_called_so(stage: Stage) -> None:
     stage.nothing_moved()
 
 
+@scenario()
+def broken_glass_is_told_in_a_pause_too_and_after_its_server_has_stopped(stage: Stage) -> None:
+    lab, a1, c1, server = stage.lab, stage.lab.node("a1"), stage.lab.node("c1"), stage.lab.server("site-a")
+    a1.ctl_text("pause", "app")
+    glass = break_glass(server)
+    lab.until(lambda: "the glass is broken" in a1.service()["summary"], 20, "its own node says so")
+    lab.until(lambda: "under broken glass" in str(c1.status()), 20, "and so does another")
+    server.stop()
+    lab.until(lambda: "before you start it" in a1.service()["way_out"], 20, "the advice for a server that has stopped")
+    glass.unlink()
+    server.start()
+    lab.until(lambda: "glass" not in str(c1.status()) + str(a1.status()), 20, "the end of the warning")
+
+
 @scenario(restarts=True)
 def a_primary_that_crashes_under_broken_glass_is_not_replaced_by_a_standby_that_lacks_its_writes(stage: Stage) -> None:
     lab, server = stage.lab, stage.lab.server("site-a")

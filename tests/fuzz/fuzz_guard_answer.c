@@ -19,10 +19,10 @@ static void print(enum guard_request_kind kind, const struct guard_status *s, ch
             "ok instance=%016" PRIx64 " state=%s epoch=%" PRIu64 " deadline_us=%" PRId64 " now_us=%" PRId64
             " closed_epoch=%" PRIu64 " refused=%" PRIu64 " in_recovery=%d enforcing=%d sealed=%d system=%" PRIu64
             " timeline=%" PRIu32 " lsn=%" PRIu64 " replayed_timeline=%" PRIu32 " replayed_lsn=%" PRIu64
-            " end_lsn=%" PRIu64 " obstacle=%s order=%" PRIu64 " required=%d confirmed=%" PRIu64,
+            " end_lsn=%" PRIu64 " obstacle=%s glass=%d order=%" PRIu64 " required=%d confirmed=%" PRIu64,
             s->instance, states[s->state], s->epoch, s->deadline_us, s->now_us, s->closed_epoch, s->refused_count,
             s->in_recovery, s->enforcing, s->sealed, s->system, s->timeline, s->lsn, s->replayed_timeline,
-            s->replayed_lsn, s->end_lsn, s->obstacle, s->order, s->required, s->confirmed_lsn);
+            s->replayed_lsn, s->end_lsn, s->obstacle, s->glass_broken, s->order, s->required, s->confirmed_lsn);
         break;
     case GUARD_REQUEST_PLAIN:
         (void)snprintf(out, capacity, "ok");
