@@ -134,9 +134,11 @@ void api_judge_unguarded(const struct state *s, const struct service *svc, struc
             out, API_CRITICAL,
             "the services file calls %s the primary, but %s is no standby: each may have writes that the other lacks",
             site, state_site_name(s, rival));
-        api_way_out(out, "the server with the higher timeline (pg_controldata) was promoted later: stop the other, and "
-                         "keep its data directory. Correct `primary`, apply, restart the primary if it refuses writes, "
-                         "and make the other its standby");
+        api_way_out(out,
+                    "keep the server that your clients write to; after a failover that is the one with the higher "
+                    "timeline. Stop the other, copy its data directory away, and make it a standby by hand. Correct "
+                    "`primary` and apply. If writes are refused meanwhile: coordctl pause %s, and restart the primary",
+                    svc->config.name);
         return;
     }
     if (obstacle == OBSTACLE_NONE && standby != SITE_NONE) {

@@ -67,6 +67,12 @@ static void say_service_set(struct state *s, const struct command *c, const stru
         event_add(s, FACT_SERVICE_SET, in->service, SITE_NONE, 0, "%s\t%s", words[in->change], c->who);
 }
 
+static bool begins_enforcement(const struct service *svc, enum service_change change)
+{
+    return svc->config.mode != MODE_SHADOW &&
+           ((change == SERVICE_ARM && !svc->paused) || (change == SERVICE_RESUME && svc->armed));
+}
+
 void fsm_service_set(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_service_set *in = &c->service_set;
@@ -104,7 +110,7 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
             state_site_name(s, rival_stand_in(svc)));
         return;
     }
-    if (in->change == SERVICE_ARM && rival_before_first_lease(s, svc) != SITE_NONE) {
+    if (begins_enforcement(svc, in->change) && rival_before_first_lease(s, svc) != SITE_NONE) {
         fsm_refuse(o, "%s is no standby, so the primary would get no lease and refuse writes: see coordctl status",
                    state_site_name(s, rival_before_first_lease(s, svc)));
         return;

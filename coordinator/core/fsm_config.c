@@ -99,6 +99,10 @@ static const char *change_refused(const struct state *s, const struct service *s
     if (next->mode == MODE_SHADOW && service_enforced(svc) && rival_stand_in(svc) != SITE_NONE &&
         verdict_takes_logins(s, svc, rival_stand_in(svc)))
         return "shadow gives up the writes of a standby that was promoted under broken glass: see coordctl status";
+    if (svc->config.mode == MODE_SHADOW && next->mode != MODE_SHADOW && svc->armed && !svc->paused &&
+        rival_before_first_lease(s, svc) != SITE_NONE)
+        return "another site's server is no standby, so the primary would get no lease and refuse writes: see coordctl "
+               "status";
     if (misleads_teardown(svc, next))
         return "drill-isolated cannot change before its drill is torn down (coordctl drill status)";
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)

@@ -197,7 +197,7 @@ TEST_ON(the_standby_that_holds_up_the_first_lease_is_named, struct core *k)
     assert_int_equal(judge(k)->health, API_WARNING);
 }
 
-TEST_ON(a_second_primary_before_the_first_lease_is_critical_and_the_service_is_not_armed, struct core *k)
+TEST_ON(a_second_primary_before_the_first_lease_is_critical_and_nothing_closes_the_first, struct core *k)
 {
     struct opinion *other = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
 
@@ -208,8 +208,19 @@ TEST_ON(a_second_primary_before_the_first_lease_is_critical_and_the_service_is_n
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_says(judge(k)->summary, "calls site-a the primary, but site-b is no standby");
     assert_false(core_set(k, SERVICE_ARM));
-    other->role = ROLE_STANDBY;
-    assert_accepted(core_set(k, SERVICE_ARM), k);
+    assert_accepted(core_set(k, SERVICE_PAUSE) && core_set(k, SERVICE_ARM), k);
+    assert_false(core_set(k, SERVICE_RESUME));
+    core_app(k)->config.mode = MODE_SHADOW;
+    assert_accepted(core_set(k, SERVICE_RESUME), k);
+    for (unsigned follows = 0; follows <= 1; follows++) {
+        struct command_service_put *put = &core_command(k, COMMAND_SERVICE_PUT)->service_put;
+
+        put->replaces = core_app(k)->config_version;
+        put->config = core_app(k)->config;
+        put->config.mode = MODE_AUTO;
+        other->role = follows ? ROLE_STANDBY : ROLE_PRIMARY;
+        assert_int_equal(core_apply(k), follows);
+    }
 }
 
 TEST_ON(a_partner_that_stops_streaming_behind_an_unheard_holder_is_critical, struct core *k)
