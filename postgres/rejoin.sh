@@ -551,17 +551,20 @@ find_settings() {
 setting() { [[ ${#settings[@]} -eq 0 && ! -e $data/postgresql.conf ]] || "$bin/postgres" -C "$1" -D "$data" "${settings[@]}"; }
 
 # A primary ignores the target of a restore of long ago. A standby would stop there, promote itself, and put a false timeline into the archive.
-forget_recovery_target() { ! grep -q ^recovery_target "$data/postgresql.auto.conf" || sed -i /^recovery_target/d "$data/postgresql.auto.conf"; }
+# A line that only overrides a target in another file stays.
+no_target="= *'\(latest\)\?'"
+own_targets() { sed -n "/$no_target/d; /^recovery_target/p" "$data/postgresql.auto.conf" 2>/dev/null; }
+forget_recovery_target() { [ -z "$(own_targets)" ] || sed -i "/$no_target/b; /^recovery_target/d" "$data/postgresql.auto.conf"; }
 
 # Fails for a setting that keeps a standby from following, or from taking logins. What forget_recovery_target will remove at a primary does not count.
 check_settings() {
     local name value
     for name in recovery_target{,_lsn,_name,_time,_xid,_timeline}; do
-        is_standby || ! grep -qs "^$name\b" "$data/postgresql.auto.conf" || continue
+        is_standby || ! grep -q "^$name\b" <<<"$(own_targets)" || continue
         value=$(setting "$name")
         [ "${value:-latest}" = latest ] || fail "as a standby it would stop following: remove $name from its settings"
     done
-    [ "$(setting hot_standby)" != off ] || fail "as a standby it would take no logins: set hot_standby = on"
+    [ "$(setting hot_standby)" != off ] || grep -qs 'hot[-_]standby=' "$data/postmaster.opts" || fail "as a standby it would take no logins: set hot_standby = on"
 }
 
 follow_primary() { # in DIRECTORY

@@ -383,7 +383,8 @@ class RejoinTest(Pair):
         self.old.configure({"recovery_target_timeline": "current"})
         self.part(lost=False)
         self.assertIn("remove recovery_target_timeline", self.rejoin().stdout)
-        self.old.configure({"recovery_target_timeline": "latest"})
+        with open(f"{self.old.data}/postgresql.auto.conf", "a", encoding="utf-8") as file:
+            file.write("recovery_target_timeline = 'latest'\n")  # as ALTER SYSTEM would mend it
         self.assertEqual(self.rejoin().returncode, 0)
         self.assert_whole()
 
