@@ -198,7 +198,9 @@ static void judge_lost(const struct state *s, service_id service, site_id target
                                                                              : "to accept a loss",
                     to, svc->config.name);
     else
-        text_add(out->way_out, sizeof out->way_out, "coordctl promote %s -s %s%s", to, svc->config.name,
+        text_add(out->way_out, sizeof out->way_out, "%scoordctl promote %s -s %s%s",
+                 svc->paused && svc->paused_until_ms != 0 ? "coordctl pause without --for, then " : "", to,
+                 svc->config.name,
                  svc->paused ? " (during a pause it asks for more options); then status says when to resume" : "");
     if (no_standby)
         offer_other_standby(s, service, out);

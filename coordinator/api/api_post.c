@@ -168,7 +168,8 @@ void api_promote(const struct api_call *c)
     if (svc->primary == start->to && !operation_active(&svc->operation)) {
         answer_unmoved(c, start);
     } else if (switchover && start->kind != OPERATION_SWITCHOVER) {
-        text_set(fix, sizeof fix, "if the primary is lost: coordctl promote %s -s %s", in.site, svc->config.name);
+        text_set(fix, sizeof fix, "%sif the primary is lost: coordctl promote %s -s %s",
+                 svc->paused ? "coordctl resume first; or, " : "", in.site, svc->config.name);
         api_refuse(c->x, STATUS_REFUSED, fix, "a switchover of %s is not possible: %s", svc->config.name,
                    phrase_say(why).text);
     } else if (start->kind == OPERATION_SWITCHOVER && switchover_target_refused(s, c->service, start->to, &why)) {

@@ -386,7 +386,7 @@ static int move(const struct ctl *ctl, const char *from, const char *to)
 /* Waits afterwards until the old primary could take over again. A failback is a switchover to the service's `home` (docs/openapi.yaml), once that site is ready. */
 int ctl_switchover(const struct ctl *ctl)
 {
-    bool home = strcmp(ctl->command, "failback") == 0;
+    bool home = strcmp(ctl->command, "failback") == 0, refused;
     char from[NAME_MAX_BYTES], to[NAME_MAX_BYTES];
     int exit_code;
     struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, "").text, NULL, &exit_code);
@@ -395,8 +395,9 @@ int ctl_switchover(const struct ctl *ctl)
         return exit_code;
     text_set(from, sizeof from, "%s", ctl_word(answer, "primary"));
     text_set(to, sizeof to, "%s", home ? ctl_word(answer, "home") : ctl->operands[0]);
+    refused = json_look_bool(answer, "paused") || ctl_is(answer, "mode", "shadow"); /* and no rejoin is under way */
     json_free(answer);
-    if (!home || ctl->dry_run || strcmp(from, to) == 0)
+    if (!home || refused || ctl->dry_run || strcmp(from, to) == 0)
         return move(ctl, from, to);
     exit_code = await_ready(ctl, to, true, ctl->timeout_ms > 0 ? ctl->timeout_ms : HOME_MS_DEFAULT);
     if (exit_code < 0)

@@ -211,7 +211,7 @@ TEST(a_switchover_needs_a_primary_that_serves_and_a_failback_a_home_that_is_read
     assert_int_equal(run("pause"), 0);
     assert_int_equal(run("switchover", "site-b"), 1);
     assert_says(err, "a switchover of app is not possible: it is paused");
-    assert_says(err, "  way out: if the primary is lost: coordctl promote site-b -s app\n");
+    assert_says(err, "  way out: coordctl resume first; or, if the primary is lost: coordctl promote site-b -s app\n");
     assert_int_equal(run("resume"), 0);
     assert_int_equal(run("switchover", "site-b", "--json"), 0);
     assert_string_equal(json_look_text(parsed(), "kind"), "switchover");
@@ -221,6 +221,8 @@ TEST(a_switchover_needs_a_primary_that_serves_and_a_failback_a_home_that_is_read
     assert_says(err, "site-a is not ready, so nothing was moved");
     assert_int_equal(run("status"), 0);
     assert_says(out, "  site-b  primary  up ");
+    assert_int_equal(run("pause"), 0);
+    assert_int_equal(run("failback", "app", "--timeout", "1s"), 1); /* refused without that wait */
 }
 
 TEST(what_follows_a_promotion_is_done_once_more_where_the_primary_is)
