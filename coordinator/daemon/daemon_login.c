@@ -59,8 +59,10 @@ static void on_remark(void *ctx, const struct pg_result *result, const struct er
         pg_close(guard->login);
         return;
     }
-    text_set(guard->remark, sizeof guard->remark, "%s",
-             err == NULL ? flaw_in(result) : "the role of coordd is not in pg_monitor; see setup.sql");
+    if (err == NULL)
+        text_set(guard->remark, sizeof guard->remark, "%s", flaw_in(result));
+    else
+        text_set(guard->remark, sizeof guard->remark, "coordd needs the rights of pg_monitor: %s", err->text);
     pg_query_begin(guard->login, promote_flaw_sql, &slot, 1, LOGIN_TIMEOUT_MS, on_flaw, guard);
 }
 
