@@ -145,7 +145,7 @@ static struct json_t *view_objective(const struct service_config *config)
 
     json_put_int(o, "recovery_ms", config->objective_ms);
     json_put_int(o, "lost_bytes", (int64_t)config->max_lag_bytes);
-    json_put_bool(o, "needs_rejoin", service_config_needs_rejoin(config));
+    json_put_bool(o, "needs_rejoin", config->mode != MODE_SHADOW && service_config_needs_rejoin(config));
     return o;
 }
 
@@ -188,15 +188,17 @@ static struct json_t *view_link(const struct state *s, uint32_t number)
 static void put_move(struct json_t *o, const struct state *s, const struct operation *op)
 {
     int64_t written_ms = step_end(op, STEP_CANARY);
+    /* The end of a lease that was not enforced says nothing of when writes ended. */
+    int64_t closed_ms = op->new_epoch != 0 && !op->unleased ? operation_closed_since(op) : 0;
 
     json_put_int(o, "number", number_of(s, op->id));
     json_put(o, "chain", view_link(s, number_of(s, op->id)));
     json_put(o, "operation", api_view_operation(s, op, true, s->now_ms));
     json_put_text(o, "proof", op->new_epoch != 0 ? certificate_rows[op->certificate].why : NULL);
     put_span(o, "lost_bytes", lost_bytes(op));
-    json_put_int(o, "closed_since_ms", op->new_epoch != 0 ? operation_closed_since(op) : 0);
+    json_put_int(o, "closed_since_ms", closed_ms);
     put_span(o, "recovery_ms", operation_recovery_ms(op));
-    put_span(o, "closed_ms", span(operation_closed_since(op), written_ms));
+    put_span(o, "closed_ms", span(closed_ms, written_ms));
     json_put(o, "phases", view_phases(op));
 }
 

@@ -395,7 +395,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     enum certificate_kind kind;
     char why[DETAIL_MAX_BYTES];
     const char *refused;
-    bool wrote_on;
+    bool unleased, wrote_on;
 
     if (svc == NULL)
         return;
@@ -404,6 +404,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
         fsm_refuse(o, "%s", why);
         return;
     }
+    unleased = service_may_write_unleased(svc);
     wrote_on = promotion_misses_the_end(svc);
     refused = lease_grant(&svc->lease, in->site, svc->views[in->site].executor, s->epoch_counter + 1, s->applied_index,
                           svc->config.timing.ttl_ms, enforced_before_renewal(svc));
@@ -415,6 +416,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     svc->primary = in->site;
     svc->proof = (struct proof){ 0 };
     op->wrote_on = wrote_on;
+    op->unleased = unleased;
     op->synchronous = partner_fences(svc);
     svc->partner = (struct partner){ .site = SITE_NONE };
     partner_choose(s, svc, FACT_UNSYNCED_CONFIG); /* no event: no partner is in sync here */

@@ -123,9 +123,10 @@ struct operation {
     epoch_t old_epoch, new_epoch;      /* new_epoch is 0 before the point of no return */
     enum certificate_kind certificate; /* what PROMOTE rested on; valid when new_epoch is not 0 */
     bool synchronous;                  /* it promoted the partner, which held every acknowledged write */
-    bool wrote_on; /* the old primary may have written without a lease, and no fence read its position after that */
-    int64_t detected_ms; /* when the verdict or the outage that led here began */
-    int64_t renewed_ms;  /* when the old lease was last extended: until about then the old primary served */
+    bool unleased;                     /* the old primary may have written without a lease, */
+    bool wrote_on;                     /* and no fence read its position after that */
+    int64_t detected_ms;               /* when the verdict or the outage that led here began */
+    int64_t renewed_ms; /* when the old lease was last extended: until about then the old primary served */
     int64_t started_ms, certified_ms, promoted_ms, ended_ms; /* display times; 0: not yet */
     int64_t followed_ms[FOLLOWED_COUNT];
     char who[WHO_MAX_BYTES];

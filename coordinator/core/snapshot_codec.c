@@ -143,6 +143,7 @@ static void visit_operation(struct codec *c, struct operation *op)
     codec_u64(c, &op->new_epoch);
     CODEC_ENUM(c, &op->certificate, CERTIFICATE_KIND_COUNT);
     codec_bool(c, &op->synchronous);
+    codec_bool(c, &op->unleased);
     codec_bool(c, &op->wrote_on);
     codec_i64(c, &op->detected_ms);
     codec_i64(c, &op->renewed_ms);

@@ -325,7 +325,7 @@ TEST_ON(what_a_primary_wrote_without_a_lease_is_not_known_after_a_persons_word, 
     assert_accepted(core_renew(k, false), k);
     core_begin_failover(k);
     assert_accepted(core_step(k, STEP_SEVER, B) && core_vouch(k) && core_promote(k, B), k);
-    assert_true(core_operation(k)->wrote_on);
+    assert_true(core_operation(k)->unleased && core_operation(k)->wrote_on);
 }
 
 TEST_ON(the_way_that_keeps_the_writes_of_a_sighted_primary_is_named_first, struct core *k)
