@@ -52,6 +52,7 @@ struct leader {
     bool mute;                   /* set by the node: a receiver does not take its messages about an outage */
     uint32_t clocks_off;         /* bit per member slot: its wall clock is wrong (core/clocks.h) */
     uint32_t links_cut;          /* likewise: it does not reach all others (core/links.h) */
+    bool wanted_would_lose;      /* the node that an operator asked to lead reaches no majority */
     int64_t heard_us[NODES_MAX]; /* counted time, by member slot; LEADER_NOT_YET: not in this term */
     node_id heard_of[NODES_MAX]; /* the member that heard_us refers to: slots are reused */
     struct leader_detour detours[NODES_MAX];

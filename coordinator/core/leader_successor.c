@@ -34,7 +34,7 @@ static node_id best_successor(const struct leader *l, const struct state *s, uin
     int wanted = state_member_slot(s, wanted_leader(l, s));
     uint32_t candidates = 0;
 
-    if (wanted >= 0 && can_lead(l, s, (unsigned)wanted))
+    if (wanted >= 0 && !l->wanted_would_lose && can_lead(l, s, (unsigned)wanted))
         return s->members[wanted].id;
     for (unsigned i = 0; i < NODES_MAX; i++)
         candidates |= can_lead(l, s, i) ? 1u << i : 0;

@@ -60,16 +60,31 @@ uint32_t links_cut_members(const struct links *l, const struct state *s)
     return ends;
 }
 
+static unsigned votes_for(const struct links *l, const struct state *s, unsigned leader, site_id lost)
+{
+    unsigned votes = 0;
+
+    for (unsigned i = 0; i < NODES_MAX && counts(&s->members[leader], lost); i++)
+        votes += member_votes(&s->members[i]) && counts(&s->members[i], lost) && !is_cut(l, i, leader) &&
+                 !is_cut(l, leader, i);
+    return votes;
+}
+
 unsigned links_votes(const struct links *l, const struct state *s, site_id lost)
 {
     unsigned most = 0;
 
     for (unsigned leader = 0; leader < NODES_MAX; leader++) {
-        unsigned votes = 0;
+        unsigned votes = votes_for(l, s, leader, lost);
 
-        for (unsigned i = 0; i < NODES_MAX && counts(&s->members[leader], lost); i++)
-            votes += counts(&s->members[i], lost) && !is_cut(l, i, leader) && !is_cut(l, leader, i);
         most = votes > most ? votes : most;
     }
     return most;
+}
+
+bool links_lacks_majority(const struct links *l, const struct state *s, node_id node)
+{
+    int slot = state_member_slot(s, node);
+
+    return slot >= 0 && votes_for(l, s, (unsigned)slot, SITE_NONE) < member_voters(s, 0).needed;
 }

@@ -30,5 +30,7 @@ struct link_cut links_first_cut(const struct links *l, const struct state *s, si
 uint32_t links_cut_members(const struct links *l, const struct state *s);
 /* The most votes that a node could get without the site `lost`. */
 unsigned links_votes(const struct links *l, const struct state *s, site_id lost);
+/* The member reaches too few voters to win an election. */
+bool links_lacks_majority(const struct links *l, const struct state *s, node_id node);
 
 #endif

@@ -246,6 +246,7 @@ void node_lead_tick(struct node *n)
     node_drive(n);
     follow_members(n);
     leader_unfit(&n->leader, clocks_unfit(&n->clocks, n->state), links_cut_members(&n->links, n->state));
+    n->leader.wanted_would_lose = links_lacks_majority(&n->links, n->state, n->state->lead_wanted);
     leader_hands_on(&n->leader, now_us < n->hands_on_until_us);
     n->leader.mute = n->leader.mute && now_us < n->mute_again_us; /* it says nothing about a later outage */
     hand_over(n, now_us);

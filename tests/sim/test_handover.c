@@ -41,6 +41,31 @@ TEST(a_successor_that_falls_deaf_deposes_no_later_leader)
     }
 }
 
+TEST(a_node_that_is_asked_to_lead_is_passed_over_while_it_reaches_no_majority)
+{
+    struct world_options options = world_options_default();
+    struct world *w;
+    uint64_t term;
+
+    options.node_count = 4;
+    w = boot(create_with(1, &options));
+    ask_to_lead(w, 3);
+    world_run(w, 10 * SIM_US_PER_S);
+    for (unsigned i = 0; i < 2; i++) {
+        net_cut(&w->net, i, 3, true);
+        net_cut(&w->net, 3, i, true);
+    }
+    world_run(w, 20 * SIM_US_PER_S);
+    term = term_at(w, 2);
+    world_run(w, 20 * SIM_US_PER_S);
+    assert_int_equal(term_at(w, 2), term);
+    net_cut(&w->net, 0, 3, false);
+    net_cut(&w->net, 3, 0, false);
+    world_run(w, 10 * SIM_US_PER_S);
+    assert_true(simnode_leads(w->nodes[3]));
+    end(w);
+}
+
 /* The witness would not hear the standby's node, so it could not even replace a server that fails alone. */
 TEST(the_lead_stays_with_the_only_node_that_reaches_all)
 {
