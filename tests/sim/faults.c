@@ -345,6 +345,10 @@ static void draw_focused(struct world *w)
 
 static void draw(struct world *w, const struct faults_options *o)
 {
+    if (o->busy && sim_chance(w->sim, 600000)) {
+        people_work(w);
+        return;
+    }
     if (o->focused && sim_chance(w->sim, 800000)) {
         draw_focused(w);
         return;
@@ -403,7 +407,7 @@ static bool service_calm(struct world_service *ws)
 {
     const struct service *svc = world_service(ws);
 
-    return world_service_settled(ws) && svc->armed && !svc->paused &&
+    return world_service_settled(ws) && svc->armed && !svc->paused && !people_have_edited(ws) &&
            svc->lease.enforcement.enforcing == service_enforced(svc);
 }
 

@@ -7,6 +7,7 @@
 struct faults_options {
     int64_t span_us;      /* how long faults happen */
     int64_t every_max_us; /* the longest pause between two of them */
+    bool busy;            /* people give many commands in a row, rare ones too */
     bool people;          /* operators give commands at bad moments */
     bool servers;         /* servers die and are paused */
     bool focused;         /* mostly what makes failovers */

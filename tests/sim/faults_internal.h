@@ -1,4 +1,4 @@
-/* What faults*.c, people.c and status_check.c share; nobody else includes it. */
+/* What faults*.c, people*.c and status_check.c share; nobody else includes it. */
 #ifndef COORD_SIM_FAULTS_INTERNAL_H
 #define COORD_SIM_FAULTS_INTERNAL_H
 
@@ -37,6 +37,7 @@ unsigned faults_server_number(const struct server *s);
 /* faults_machine.c */
 void faults_disk(struct world *w);
 void faults_wall_clock(struct world *w);
+bool faults_may_wipe(const struct world *w, const struct simnode *n);
 void faults_wipe(struct world *w);
 void faults_lag(struct world *w);
 /* The primary's disk is replaced, and somebody starts an older copy there. */
@@ -53,6 +54,11 @@ void faults_cut_two_sites(struct world *w);
 /* people.c: commands at bad moments */
 void people_act(struct world *w);
 void people_set(struct world_service *ws, enum service_change change);
+void people_decide(struct world_service *ws, enum command_kind kind);
+void people_skip(struct world_service *ws, const char *step);
+bool site_has_node(const struct world *w, site_id site);
+void people_vouch(struct world_service *ws);
+void people_drill(struct world_service *ws);
 void people_abort(struct world *w);
 void people_move_the_service(struct world *w);
 void people_change_ttl(struct world *w);
@@ -65,5 +71,11 @@ void people_run_and_lose(struct world *w);
 void people_toggle_before_the_site_returns(struct world *w);
 /* What they do in the end: arm, resume, rebuild; and abort or skip where the report says that it waits for them. */
 void people_help(struct world_service *ws, bool patience_is_over);
+
+/* people_busy.c */
+void people_work(struct world *w);
+/* The service's mode or sites, or the members' votes, are not those of the world's options. */
+bool people_have_edited(const struct world_service *ws);
+void people_undo_edits(struct world_service *ws);
 
 #endif

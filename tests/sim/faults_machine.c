@@ -62,15 +62,19 @@ static unsigned wiped_count(const struct world *w, bool at_data_sites)
 }
 
 /* Never more than the quorum can lose, and of the data sites' nodes only one: without a node nobody promotes a server. */
+bool faults_may_wipe(const struct world *w, const struct simnode *n)
+{
+    if (n->wiped || w->options.votes_change || wiped_count(w, false) + 1 > (w->options.node_count - 1) / 2)
+        return false;
+    return !n->has_servers || wiped_count(w, true) == 0;
+}
+
 void faults_wipe(struct world *w)
 {
     struct simnode *n = any_node(w);
 
-    if (n->wiped || wiped_count(w, false) + 1 > (w->options.node_count - 1) / 2)
-        return;
-    if (n->has_servers && wiped_count(w, true) > 0)
-        return;
-    simnode_wipe(n);
+    if (faults_may_wipe(w, n))
+        simnode_wipe(n);
 }
 
 /* --- a guest that its hypervisor freezes: nothing runs there, and its clocks stand still, for as long as the margin allows --- */

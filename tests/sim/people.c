@@ -83,7 +83,7 @@ static void people_promote(struct world_service *ws)
 }
 
 /* The service stays where the drill takes it, so that the world comes to rest. */
-static void operator_drill(struct world_service *ws)
+void people_drill(struct world_service *ws)
 {
     const struct drill *last = &world_service(ws)->drill;
     struct world *w = ws->world;
@@ -107,7 +107,7 @@ void people_move_the_service(struct world *w)
     struct command *c = w->scratch;
 
     if (sim_chance(w->sim, 250000)) {
-        operator_drill(ws);
+        people_drill(ws);
         return;
     }
     command_clear(c, COMMAND_OPERATION_START);
@@ -136,7 +136,7 @@ static void operator_run(struct world_service *ws)
     (void)world_operator(ws->world);
 }
 
-static void operator_id(struct world_service *ws, enum command_kind kind)
+void people_decide(struct world_service *ws, enum command_kind kind)
 {
     struct command *c = ws->world->scratch;
 
@@ -148,7 +148,7 @@ static void operator_id(struct world_service *ws, enum command_kind kind)
 
 void people_abort(struct world *w)
 {
-    operator_id(faults_service(w), COMMAND_OPERATION_ABORT);
+    people_decide(faults_service(w), COMMAND_OPERATION_ABORT);
 }
 
 void people_set(struct world_service *ws, enum service_change change)
@@ -226,7 +226,7 @@ void people_at_the_worst_moment(struct world *w)
         people_move_the_service(w);
         return;
     case 1:
-        operator_id(ws, COMMAND_OPERATION_ABORT);
+        people_decide(ws, COMMAND_OPERATION_ABORT);
         return;
     case 2:
         operator_pause(ws);
@@ -235,7 +235,7 @@ void people_at_the_worst_moment(struct world *w)
         people_set(ws, sim_chance(w->sim, 500000) ? SERVICE_ARM : SERVICE_RESUME);
         return;
     case 4:
-        operator_id(ws, COMMAND_OPERATION_APPROVE);
+        people_decide(ws, COMMAND_OPERATION_APPROVE);
         return;
     default:
         (void)world_configure(w);
@@ -294,7 +294,7 @@ static void promote_by_force(struct world_service *ws, site_id to)
 }
 
 /* An honest person, who stops the old primary first. */
-static void operator_vouch(struct world_service *ws)
+void people_vouch(struct world_service *ws)
 {
     const struct service *svc = world_service(ws);
     struct server *s = world_server(ws, svc->primary);
@@ -303,7 +303,7 @@ static void operator_vouch(struct world_service *ws)
         return;
     if (s->running)
         server_kill(s);
-    operator_id(ws, COMMAND_OPERATOR_CERTIFICATE);
+    people_decide(ws, COMMAND_OPERATOR_CERTIFICATE);
     s->switched_off = true;
 }
 
@@ -322,7 +322,7 @@ void people_vouch_and_it_starts_again(struct world *w)
     world_run(w, away_us / 2);
     promote_by_force(ws, (site_id)((s->site + 1u) % w->server_count));
     world_run(w, away_us / 4);
-    operator_vouch(ws);
+    people_vouch(ws);
     world_run(w, away_us / 5);
     if (s->switched_off && !s->running && !s->host_dead && !s->half_written) {
         s->switched_off = false;
@@ -349,16 +349,16 @@ void people_act(struct world *w)
         return;
     case 3:
     case 4:
-        operator_id(ws, COMMAND_OPERATION_ABORT);
+        people_decide(ws, COMMAND_OPERATION_ABORT);
         return;
     case 5:
-        operator_id(ws, COMMAND_OPERATION_APPROVE);
+        people_decide(ws, COMMAND_OPERATION_APPROVE);
         return;
     case 6:
         operator_pause(ws);
         return;
     case 7:
-        operator_vouch(ws);
+        people_vouch(ws);
         return;
     default:
         people_set(ws, SERVICE_ARM);
@@ -366,7 +366,7 @@ void people_act(struct world *w)
     }
 }
 
-static void operator_skip(struct world_service *ws, const char *step)
+void people_skip(struct world_service *ws, const char *step)
 {
     struct command *c = ws->world->scratch;
 
@@ -376,7 +376,7 @@ static void operator_skip(struct world_service *ws, const char *step)
     (void)world_operator(ws->world);
 }
 
-static bool site_has_node(const struct world *w, site_id site)
+bool site_has_node(const struct world *w, site_id site)
 {
     for (unsigned i = 0; i < w->options.node_count; i++)
         if (w->nodes[i]->site == site && !w->nodes[i]->wiped)
@@ -440,7 +440,7 @@ static void help_past_a_lost_node(struct world_service *ws)
     const struct service *svc = world_service(ws);
 
     if (svc->operation.state == OPERATION_RUNNING)
-        operator_vouch(ws);
+        people_vouch(ws);
     else if (svc->operation.state != OPERATION_UNDOING)
         move_from_a_lost_node(ws);
 }
@@ -450,6 +450,12 @@ static bool executor_waits_for_lease(const struct service *svc)
 {
     return svc->primary != SITE_NONE && lease_ended(&svc->lease) &&
            svc->views[svc->primary].executor != svc->lease.holder;
+}
+
+/* The other sites were added after the lost holder's last renewal. Status advises a promotion. */
+static bool promises_never_end(const struct state *s, const struct service *svc)
+{
+    return executor_waits_for_lease(svc) && service_promises_may_run(svc) && state_promiser_heard(s, svc) == 0;
 }
 
 /* As status says; in these worlds the server of the old directory has always stopped. */
@@ -473,7 +479,7 @@ static void deploy_by_hand(struct world_service *ws)
     if (!moves || run == NULL || run->state != RUN_ASSIGNED || ws->world->sim->now_us - ws->operation_us < PATIENCE_US)
         return;
     ws->servers[run->site].application = true;
-    operator_skip(ws, "app");
+    people_skip(ws, "app");
 }
 
 /* What people do in the end: arm and resume; and, where the report says that it waits for a person, abort, or move on. Where nothing proves that the
@@ -484,6 +490,8 @@ void people_help(struct world_service *ws, bool abort)
 
     people_rebuild(ws);
     people_promote(ws);
+    if (people_have_edited(ws))
+        people_undo_edits(ws);
     if ((abort && executor_waits_for_lease(svc) && service_enforced(svc)) || new_directory_needs_a_pause(ws, svc)) {
         people_set(ws, SERVICE_PAUSE);
     } else if ((!svc->armed || svc->paused) && !(abort && executor_waits_for_lease(svc))) {
@@ -497,7 +505,7 @@ void people_help(struct world_service *ws, bool abort)
         else
             people_set(ws, SERVICE_PAUSE); /* they are given up, at the latest when nobody has them */
     }
-    if (abort && !site_has_node(ws->world, ws->primary))
+    if (abort && (!site_has_node(ws->world, ws->primary) || promises_never_end(world_state(ws->world), svc)))
         help_past_a_lost_node(ws);
     if (abort && partner_strict(svc)) { /* as status says: they go on without a standby */
         ws->world->options.replication = REPLICATION_DEGRADABLE;
@@ -507,8 +515,8 @@ void people_help(struct world_service *ws, bool abort)
     if (abort)
         deploy_by_hand(ws);
     if (abort && svc->operation.state == OPERATION_UNDOING)
-        operator_skip(ws, "reconnect"); /* of a standby that is gone */
+        people_skip(ws, "reconnect"); /* of a standby that is gone */
     if (svc->operation.state == OPERATION_PROPOSED || svc->operation.state == OPERATION_WORKING ||
         (abort && svc->operation.state == OPERATION_RUNNING && ws->world->sim->now_us - ws->operation_us > PATIENCE_US))
-        operator_id(ws, COMMAND_OPERATION_ABORT);
+        people_decide(ws, COMMAND_OPERATION_ABORT);
 }

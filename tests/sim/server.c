@@ -240,6 +240,7 @@ void server_end(struct server *s)
 
 void server_follow(struct server *s)
 {
+    s->switched_off = false;
     s->in_recovery = true;
     s->severed = false;
     server_start(s);
@@ -281,7 +282,6 @@ void server_rebuild(struct server *s, const struct server *from)
 {
     if (s->running)
         server_kill(s);
-    s->switched_off = false;
     s->half_written = false;
     s->wal = from->wal;
     server_follow(s);

@@ -114,11 +114,13 @@ static bool run_seed(const struct run_options *run, uint64_t seed, struct totals
     options.ladder = seed % 8 == 2 || seed % 8 == 7;
     options.early = seed % 5 == 4;
     options.one_system = seed % 3 == 1;
+    options.votes_change = seed % 11 == 0;
     w = world_create(s, &options);
     world_boot(w);
     if (!s->failed)
         faults_run(w, &(struct faults_options){ .span_us = run->seconds * SIM_US_PER_S,
                                                 .every_max_us = sim_between(s, 300, 6000) * SIM_US_PER_MS,
+                                                .busy = seed % 11 < 3,
                                                 .focused = sim_chance(s, 600000),
                                                 .people = !options.leaders_only && sim_chance(s, 700000),
                                                 .servers = sim_chance(s, 800000),

@@ -30,11 +30,11 @@ struct look_timeout {
     uint64_t number;
 };
 
-static const struct service *service_of(const struct simnode *n, service_id service)
+static const struct service *service_of(const struct watch *watch)
 {
-    const struct service *svc = &n->node.state->services[service];
+    const struct service *svc = &watch->node->node.state->services[watch->service];
 
-    return svc->present ? svc : NULL;
+    return svc->present && service_config_site(&svc->config, watch->sight.site) != NULL ? svc : NULL;
 }
 
 static struct watch *watch_of(const struct simnode *n, service_id service, site_id site)
@@ -70,7 +70,7 @@ static void take(struct watch *watch, struct look_begun begun, enum look look, e
                  const struct postgres_view *view)
 {
     begun.look = look;
-    (void)sight_take(&watch->sight, service_of(watch->node, watch->service), &begun,
+    (void)sight_take(&watch->sight, service_of(watch), &begun,
                      &(struct probe_result){ .outcome = outcome, .view = *view }, simnode_wall_ms(watch->node));
 }
 
@@ -79,7 +79,7 @@ static void look_ended(struct watch *watch, struct look_slot *slot, const struct
 {
     static const struct look_reply failure = { .canary = PROBE_FAILED };
     struct simnode *n = watch->node;
-    const struct service *svc = service_of(n, watch->service);
+    const struct service *svc = service_of(watch);
     enum probe_outcome read = reply != NULL ? reply->read : PROBE_FAILED;
 
     slot->open = false;
@@ -224,11 +224,13 @@ static void on_look_due(void *ctx)
 {
     struct watch *watch = ctx;
     struct simnode *n = watch->node;
-    const struct service *svc = service_of(n, watch->service);
+    const struct service *svc = service_of(watch);
     int64_t interval_us = (int64_t)n->world->options.timing.probe_interval_ms * SIM_US_PER_MS;
 
     arena_enter(&n->arena);
-    if (svc != NULL && !n->fatal)
+    if (svc == NULL) /* a site that is added again gets new probes */
+        sight_init(&watch->sight, watch->sight.shared, watch->sight.site);
+    else if (!n->fatal)
         look_begin(watch, svc);
     sim_after(n->world->sim, sim_clock_span_us(&n->clock, interval_us), &n->process, on_look_due, NULL, watch);
 }

@@ -38,6 +38,7 @@ struct world_options {
     bool early;                /* the application is started with the move, and a runbook follows an abort */
     bool ladder;               /* nodes know their machines, so that "off" is a proof; and they have watchdogs */
     bool switch_off;           /* a failover waits until the machine of the old primary is off */
+    bool votes_change;         /* people take and give votes; then no node is lost for good */
     bool one_system;           /* all services have the same system identifier, as servers from one image do */
     uint16_t first_port;       /* of the servers of site 0, as the configuration names it */
     bool leaders_only;         /* the only faults change the leader: no service may move */
