@@ -166,7 +166,7 @@ int64_t world_loss_allowed_us(const struct world_service *ws)
 /* Only a fence tells what a primary has written without a lease: docs/safety.md, Which server may lead. */
 static bool loss_has_no_limit(const struct world_service *ws, const struct operation *op)
 {
-    return !ws->enforced && (op->kind != OPERATION_FAILOVER || op->certificate == CERT_OPERATOR);
+    return !ws->enforced && op->certificate == CERT_OPERATOR;
 }
 
 /* Whoever becomes primary lacks no more than the policy's lag, in bytes as far as they were known, and in time; or a person has typed it. */
@@ -187,7 +187,7 @@ static void check_loss(struct world_service *ws, const struct service *svc)
         check_lossless(ws, from, to);
         return;
     }
-    if (svc->operation.overrides != 0)
+    if ((svc->operation.overrides & (1u << GATE_READY | 1u << GATE_GAP | 1u << GATE_STANDBY)) != 0)
         return;
     if (to->wal.timeline == from->wal.timeline && to->primary_lsn > to->wal.lsn + svc->config.max_lag_bytes)
         sim_fail(ws->world->sim,
