@@ -4,7 +4,9 @@ from __future__ import annotations
 import os
 import re
 import subprocess
+import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -28,6 +30,7 @@ class Job:
     title: str
     argv: list[str]
     on_disk: bool = False  # otherwise its /tmp is in memory
+    large: bool = False  # it takes as much of the processors as two others, so no second such job runs beside it
 
     @property
     def logs(self) -> Path:
@@ -54,8 +57,13 @@ class Job:
 
 def run(jobs: list[Job], per_core: float = 2) -> Result:
     """Starts the jobs in list order, `per_core` at a time on each core. A lab of three sites takes a third of a core even while it waits."""
-    total = Result()
+    total, one_large = Result(), threading.Lock()
+
+    def in_turn(job: Job) -> Result:
+        with one_large if job.large else nullcontext():
+            return job.run()
+
     with ThreadPoolExecutor(int(per_core * (os.cpu_count() or 1))) as pool:
-        for result in pool.map(lambda job: job.run(), jobs):
+        for result in pool.map(in_turn, jobs):
             total.add(result)
     return total
