@@ -121,8 +121,10 @@ TEST(a_check_that_was_made_during_a_move_is_repeated_after_it)
 {
     struct service *svc = add_service("app", RECEIVER_PLAIN);
 
-    svc->config.site_count = svc->config.takeover_count = 1;
+    svc->config.site_count = 1;
+    svc->config.takeover_count = 2;
     svc->config.takeover[0] = (struct takeover_step){ .name = "role", .action = "http" };
+    svc->config.takeover[1] = (struct takeover_step){ .name = "role", .action = "cloudflare" };
     svc->lease.state = LEASE_LIVE;
     svc->operation = (struct operation){ .id = 1, .kind = OPERATION_SWITCHOVER, .state = OPERATION_PROMOTED };
     while (chat.connection_count == 0) /* the receiver comes after the step */
@@ -133,6 +135,7 @@ TEST(a_check_that_was_made_during_a_move_is_repeated_after_it)
     svc->config_version--;
     svc->operation.state = OPERATION_DONE;
     await_lack("app: check of step role");
+    assert_false(checks_dns_passed(checks, 0));
 }
 
 TEST(dns_counts_as_checked_unless_a_failure_comes_before_it)
