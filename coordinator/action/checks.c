@@ -1,4 +1,5 @@
-/* One service is checked at a time. When a service is due, it is copied into the attempt, and its steps and receivers are checked until one fails or all have passed. */
+/* One service is checked at a time. When a service is due, it is copied into the attempt, and its steps and receivers are checked in a round.
+ * Between two whole rounds, only the checks that failed are repeated: DNS providers ration their requests. */
 #include "action/checks.h"
 
 #include <stdlib.h>
@@ -17,17 +18,22 @@
 #define SPREADING_MS 5000 /* while a change is on its way to the provider's servers */
 #define AGAIN_MS 30000    /* while a check fails, so that a repair shows soon */
 #define REST_MS 600000
+#define PLACES_MAX (TAKEOVER_MAX + NOTIFY_MAX) /* the steps, then the receivers */
+
+struct finding {
+    bool beyond_drill; /* a drill would not find it by itself */
+    bool stops_takeover;
+    char why[NAME_MAX_BYTES + PHRASE_MAX_BYTES + 24];
+};
 
 struct checked {
-    uint64_t config_version;
-    uint64_t passed_version; /* of the configuration, if its DNS steps passed in the last round; else 0 */
+    uint64_t config_version; /* with which the last round began */
+    uint64_t steps_version;  /* of the configuration whose steps have all been checked */
     epoch_t epoch;
-    uint8_t failed_place; /* of the step or receiver that `why` is about */
-    int64_t ended_us;
-    bool settled;                                     /* else some checks have left things out */
-    bool of_receiver;                                 /* `why` is about a receiver, not a step */
-    bool beyond_drill;                                /* a drill would not find `why` by itself */
-    char why[NAME_MAX_BYTES + PHRASE_MAX_BYTES + 24]; /* "": nothing is known to be wrong */
+    int64_t ended_us, whole_ended_us;
+    bool settled; /* else some checks have left things out */
+    unsigned finding_count;
+    struct finding *findings[PLACES_MAX]; /* owned; NULL: nothing is known to be wrong */
 };
 
 struct checks {
@@ -37,63 +43,58 @@ struct checks {
     struct attempt attempt;
     struct message_sending *greeting; /* not NULL while a receiver is checked */
     bool begun;                       /* the attempt has begun */
+    bool whole;                       /* else the round repeats only what has failed */
     void (*closed)(void *ctx);        /* NULL: not closing */
     void *closed_ctx;
     struct checked services[SERVICES_MAX];
 };
 
+static bool whole_is_due(const struct checks *c, const struct service *svc, service_id service)
+{
+    const struct checked *last = &c->services[service];
+    int64_t rest_ms = REST_MS;
+
+    if (exec_change_spreads(c->config.exec, service))
+        rest_ms = last->finding_count > 0 ? AGAIN_MS : SPREADING_MS;
+    return last->config_version != svc->config_version || last->epoch != svc->lease.epoch ||
+           (!last->settled && stand_down_settled(svc, c->config.own(c->config.ctx))) ||
+           clock_now_us() - last->whole_ended_us >= rest_ms * 1000;
+}
+
 static bool is_due(const struct checks *c, const struct service *svc, service_id service)
 {
     const struct checked *last = &c->services[service];
-    int64_t rest_ms = last->why[0] != '\0'                           ? AGAIN_MS
-                      : exec_change_spreads(c->config.exec, service) ? SPREADING_MS
-                                                                     : REST_MS;
 
-    return last->config_version != svc->config_version || last->epoch != svc->lease.epoch ||
-           (!last->settled && stand_down_settled(svc, c->config.own(c->config.ctx))) ||
-           clock_now_us() - last->ended_us >= rest_ms * 1000;
+    return whole_is_due(c, svc, service) ||
+           (last->finding_count > 0 && (clock_now_us() - last->ended_us) / 1000 >= AGAIN_MS);
 }
 
-static bool has_dns_from(const struct service_config *config, unsigned place)
+static void forget(struct checked *last, unsigned place)
 {
-    for (; place < config->takeover_count; place++) {
-        const struct action *action = action_named(config->takeover[place].action);
-
-        if (action != NULL && action->points_dns)
-            return true;
-    }
-    return false;
+    last->finding_count -= last->findings[place] != NULL;
+    free(last->findings[place]);
+    last->findings[place] = NULL;
 }
 
-static void conclude(struct checks *c, const char *why)
+static void note_result(struct checks *c)
 {
     const struct attempt *a = &c->attempt;
+    const struct takeover_step *step = a->takeover < TAKEOVER_MAX ? &a->config.takeover[a->takeover] : NULL;
     struct checked *last = &c->services[a->service];
+    struct finding *found;
 
-    if (why != NULL && (last->why[0] == '\0' || last->failed_place != a->takeover))
-        log_event(LOG_LEVEL_WARNING, "check_failed", "service=%s step=%s reason=%s", a->config.name, a->name, why);
-    last->why[0] = '\0';
-    last->failed_place = a->takeover;
-    last->of_receiver = why != NULL && a->takeover >= a->config.takeover_count;
-    if (why != NULL)
-        text_set(last->why, sizeof last->why, "check of %s %s: %s", last->of_receiver ? "receiver" : "step", a->name,
-                 why);
-    if (why != NULL && !last->of_receiver)
-        last->passed_version = has_dns_from(&a->config, a->takeover) ? 0 : last->config_version;
-    last->beyond_drill =
-        why != NULL && !last->of_receiver && action_named(a->config.takeover[a->takeover].action)->checks_beyond_drill;
-    last->ended_us = clock_now_us();
-}
-
-/* The messages of an outage need the receivers' patience. What was last found wrong with one of them stands meanwhile. */
-static void put_off_receivers(struct checks *c)
-{
-    struct checked *last = &c->services[c->attempt.service];
-
-    if (last->of_receiver)
-        last->ended_us = clock_now_us();
-    else
-        conclude(c, NULL);
+    if (!a->result.ok && c->whole)
+        log_event(LOG_LEVEL_WARNING, "check_failed", "service=%s step=%s reason=%s", a->config.name, a->name,
+                  a->result.detail);
+    forget(last, a->takeover);
+    if (a->result.ok)
+        return;
+    last->findings[a->takeover] = found = step_memory(sizeof *found);
+    last->finding_count++;
+    found->beyond_drill = step != NULL && action_named(step->action)->checks_beyond_drill;
+    found->stops_takeover = step != NULL && step->on_failure != ON_FAILURE_CONTINUE;
+    text_set(found->why, sizeof found->why, "check of %s %s: %s", step != NULL ? "step" : "receiver", a->name,
+             a->result.detail);
 }
 
 static void on_greeted(void *ctx, struct message_result result, const struct error *err)
@@ -139,41 +140,62 @@ static void open_attempt(struct checks *c, unsigned place, const char *name)
     c->begun = true;
 }
 
-/* Begins the first check at or after `place`, or concludes. Skips a step that needs something the host's file does not list: actions_lack() reports that. */
-static void begin_step(struct checks *c, unsigned place)
+/* Leaves out a step that needs something the host's file does not list: actions_lack() reports that. */
+static void check_step(struct checks *c, unsigned place)
 {
     struct attempt *a = &c->attempt;
     const struct site_config *here = service_config_site(&a->config, a->site);
+    const struct takeover_step *step = &a->config.takeover[place];
+    const struct action *action = here != NULL && place < a->config.takeover_count ? action_named(step->action) : NULL;
     struct allowed_lack lack;
 
-    for (; here != NULL && place < a->config.takeover_count; place++) {
-        const struct takeover_step *step = &a->config.takeover[place];
-        const struct action *action = action_named(step->action);
-
-        if (action == NULL || action->check == NULL || !action_ready(here, step, c->config.allowed, &lack))
-            continue;
-        open_attempt(c, place, step->name);
-        exec_check(c->config.exec, a);
-        return; /* on_ended continues */
-    }
-    c->services[a->service].passed_version = c->services[a->service].config_version;
-    if (c->config.state(c->config.ctx)->services[a->service].outage.lasts && a->config.notify_count > 0) {
-        put_off_receivers(c);
+    if (action == NULL || action->check == NULL || !action_ready(here, step, c->config.allowed, &lack)) {
+        forget(&c->services[a->service], place);
         return;
     }
-    for (unsigned i = 0; i < a->config.notify_count; i++) { /* their places follow those of the steps */
-        const struct message message = { .receiver = a->config.notify[i].receiver, .only_checks = true };
-        struct error err = ERROR_NONE;
+    open_attempt(c, place, step->name);
+    exec_check(c->config.exec, a);
+}
 
-        if (a->config.takeover_count + i < place || !greets(c, &message.receiver))
-            continue;
-        open_attempt(c, a->config.takeover_count + i, message.receiver.to);
-        c->greeting = message_begin(c->config.http, c->config.allowed, &message, PLAN_CHECK_MS, on_greeted, c, &err);
-        if (c->greeting == NULL)
-            on_greeted(c, (struct message_result){ "", 0 }, &err);
-        return; /* on_ended continues */
+static void check_receiver(struct checks *c, unsigned place)
+{
+    struct attempt *a = &c->attempt;
+    const struct message message = { .receiver = a->config.notify[place - TAKEOVER_MAX].receiver, .only_checks = true };
+    struct error err = ERROR_NONE;
+
+    if (place - TAKEOVER_MAX >= a->config.notify_count || !greets(c, &message.receiver)) {
+        forget(&c->services[a->service], place);
+        return;
     }
-    conclude(c, NULL);
+    /* The messages of an outage need the receiver's patience. What was last found wrong with it stands meanwhile. */
+    if (c->config.state(c->config.ctx)->services[a->service].outage.lasts)
+        return;
+    open_attempt(c, place, message.receiver.to);
+    c->greeting = message_begin(c->config.http, c->config.allowed, &message, PLAN_CHECK_MS, on_greeted, c, &err);
+    if (c->greeting == NULL)
+        on_greeted(c, (struct message_result){ "", 0 }, &err);
+}
+
+/* Begins the first check at or after `place`, or ends the round. */
+static void continue_round(struct checks *c, unsigned place)
+{
+    struct checked *last = &c->services[c->attempt.service];
+
+    for (; place < PLACES_MAX; place++) {
+        if (place == TAKEOVER_MAX)
+            last->steps_version = last->config_version;
+        if (!c->whole && last->findings[place] == NULL)
+            continue;
+        if (place < TAKEOVER_MAX)
+            check_step(c, place);
+        else
+            check_receiver(c, place);
+        if (c->begun)
+            return; /* on_ended continues */
+    }
+    last->ended_us = clock_now_us();
+    if (c->whole)
+        last->whole_ended_us = last->ended_us;
 }
 
 /* Fills the attempt as a takeover at this site in the next epoch would. */
@@ -182,6 +204,7 @@ static void begin_service(struct checks *c, const struct state *s, service_id se
     const struct service *svc = &s->services[service];
     struct attempt *a = &c->attempt;
 
+    c->whole = whole_is_due(c, svc, service);
     c->services[service].config_version = svc->config_version;
     c->services[service].epoch = svc->lease.epoch;
     memset(a, 0, sizeof *a);
@@ -194,13 +217,16 @@ static void begin_service(struct checks *c, const struct state *s, service_id se
     a->site = c->config.own(c->config.ctx);
     text_set(a->site_name, sizeof a->site_name, "%s", state_site_name(s, a->site));
     a->settled = c->services[service].settled = stand_down_settled(svc, a->site);
-    begin_step(c, 0);
+    continue_round(c, 0);
 }
 
 static void on_closed(uv_handle_t *timer)
 {
     struct checks *c = timer->data;
 
+    for (unsigned i = 0; i < SERVICES_MAX; i++)
+        for (unsigned place = 0; c->services[i].finding_count > 0; place++)
+            forget(&c->services[i], place);
     c->closed(c->closed_ctx);
     free(c);
 }
@@ -221,10 +247,10 @@ static void on_turn(uv_timer_t *timer)
         uv_close((uv_handle_t *)timer, on_closed);
         return;
     }
-    if (ended && a->result.ok)
-        begin_step(c, a->takeover + 1u);
-    else if (ended)
-        conclude(c, a->result.detail);
+    if (ended) {
+        note_result(c);
+        continue_round(c, a->takeover + 1u);
+    }
     for (unsigned i = 1, last = a->service; i <= s->service_end && !c->begun; i++) {
         service_id service = (service_id)((last + i) % s->service_end);
 
@@ -238,24 +264,45 @@ static void on_ended(void *ctx)
     ASSERT(uv_timer_start(&((struct checks *)ctx)->timer, on_turn, 1, TURN_MS) == 0);
 }
 
-void checks_lack(const struct checks *c, bool only_beyond_drill, action_lack emit, void *ctx)
+static void emit_findings(const struct checks *c, bool stop_takeover, bool only_beyond_drill, action_lack emit,
+                          void *ctx)
 {
     const struct state *s = c->config.state(c->config.ctx);
     struct allowed_lack lack = {
         .fix = "mend what the check names (docs/steps.md); it runs again after 30 s, when its turn comes"
     };
 
-    for (unsigned i = 0; i < s->service_end; i++)
-        if (s->services[i].present && c->services[i].why[0] != '\0' &&
-            (!only_beyond_drill || c->services[i].beyond_drill)) {
-            text_set(lack.what, sizeof lack.what, "%s", c->services[i].why);
+    for (unsigned i = 0; i < s->service_end; i++) {
+        if (!s->services[i].present || c->services[i].finding_count == 0)
+            continue;
+        for (unsigned place = 0; place < PLACES_MAX; place++) {
+            const struct finding *found = c->services[i].findings[place];
+
+            if (found == NULL || found->stops_takeover != stop_takeover || (only_beyond_drill && !found->beyond_drill))
+                continue;
+            text_set(lack.what, sizeof lack.what, "%s", found->why);
             emit(ctx, &s->services[i].config, &lack);
         }
+    }
+}
+
+void checks_lack(const struct checks *c, bool only_beyond_drill, action_lack emit, void *ctx)
+{
+    emit_findings(c, true, only_beyond_drill, emit, ctx);
+    emit_findings(c, false, only_beyond_drill, emit, ctx);
 }
 
 bool checks_dns_passed(const struct checks *c, service_id service)
 {
-    return c->services[service].passed_version == c->config.state(c->config.ctx)->services[service].config_version;
+    const struct service *svc = &c->config.state(c->config.ctx)->services[service];
+    const struct checked *last = &c->services[service];
+
+    if (last->steps_version != svc->config_version)
+        return false;
+    for (unsigned place = 0; place < svc->config.takeover_count; place++)
+        if (last->findings[place] != NULL && action_named(svc->config.takeover[place].action)->points_dns)
+            return false;
+    return true;
 }
 
 struct checks *checks_create(const struct checks_config *config)

@@ -19,7 +19,7 @@ struct checks_config { /* all borrowed until closed */
 };
 
 struct checks *checks_create(const struct checks_config *config);
-/* Calls `emit` for each service whose last check failed. */
+/* Calls `emit` for each check that failed when it last ran; first for those whose step would stop a takeover. */
 void checks_lack(const struct checks *c, bool only_beyond_drill, action_lack emit, void *ctx);
 /* True if the DNS steps of the service, as it is configured now, passed their last checks. */
 bool checks_dns_passed(const struct checks *c, service_id service);

@@ -19,7 +19,7 @@ if(TARGET coord_action)
              LINKS coord_action)
   coord_test(test_checks integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_checks.c ${CMAKE_CURRENT_LIST_DIR}/script_server.c
              LINKS coord_action)
-  target_link_options(test_checks PRIVATE -Wl,--wrap=exec_change_spreads,--wrap=exec_check)
+  target_link_options(test_checks PRIVATE -Wl,--wrap=exec_change_spreads,--wrap=exec_check,--wrap=clock_now_us,--wrap=action_ready)
   coord_test(test_machines integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_machines.c LINKS coord_action)
   target_compile_definitions(test_machines PRIVATE SUPERVISE_PATH="$<TARGET_FILE:coord-supervise>")
   add_dependencies(test_machines coord-supervise)

@@ -10,18 +10,38 @@ static struct state applied;
 static struct script_server chat;
 static struct checks *checks;
 static char lacks[1000];
+static unsigned good_count, failed_count;
+static int64_t skipped_us;
 
 bool __wrap_exec_change_spreads(const struct exec *exec, service_id service);
 void __wrap_exec_check(struct exec *exec, struct attempt *a);
+int64_t __wrap_clock_now_us(void);
+int64_t __real_clock_now_us(void);
+bool __wrap_action_ready(const struct site_config *here, const struct takeover_step *step,
+                         const struct allowed *allowed, struct allowed_lack *lack);
 
-/* Every step's check fails, and says where it believes to be. That of the step "role" passes until the service has settled. */
+bool __wrap_action_ready(const struct site_config *here, const struct takeover_step *step,
+                         const struct allowed *allowed, struct allowed_lack *lack)
+{
+    (void)here, (void)step, (void)allowed, (void)lack;
+    return true;
+}
+
+int64_t __wrap_clock_now_us(void)
+{
+    return __real_clock_now_us() + skipped_us;
+}
+
+/* A step's check fails, and says where it believes to be. That of "good" passes, and that of "role" passes until the service has settled. */
 void __wrap_exec_check(struct exec *exec, struct attempt *a)
 {
     (void)exec;
-    if (text_equal(a->name, "role") && !a->settled)
+    good_count += text_equal(a->name, "good");
+    if (text_equal(a->name, "good") || (text_equal(a->name, "role") && !a->settled))
         step_end_ok(a, "not asked");
     else
         step_end_failed(a, "at %s, away from %s", a->site_name, a->primary_name);
+    failed_count += !a->result.ok;
 }
 
 bool __wrap_exec_change_spreads(const struct exec *exec, service_id service)
@@ -134,22 +154,46 @@ TEST(a_check_that_was_made_during_a_move_is_repeated_after_it)
     assert_false(checks_dns_passed(checks, 0));
     svc->config_version--;
     svc->operation.state = OPERATION_DONE;
-    await_lack("app: check of step role");
+    await_lack("\napp: check of step role"); /* the second of the two */
     assert_false(checks_dns_passed(checks, 0));
 }
 
-TEST(dns_counts_as_checked_unless_a_failure_comes_before_it)
+TEST(a_failing_check_hides_no_later_one_and_what_stops_a_takeover_comes_first)
 {
-    struct service *unhurt = add_service("unhurt", RECEIVER_PLAIN), *cut = add_service("cut", RECEIVER_PLAIN);
+    struct service *svc = add_service("app", RECEIVER_PAGERDUTY);
 
-    unhurt->config.site_count = cut->config.site_count = unhurt->config.takeover_count = 1;
-    unhurt->config.takeover[0] = cut->config.takeover[0] = (struct takeover_step){ .name = "warm", .action = "http" };
-    cut->config.takeover_count = 2;
-    cut->config.takeover[1] = (struct takeover_step){ .name = "dns", .action = "cloudflare" };
-    await_lack("unhurt: ");
-    await_lack("cut: ");
+    svc->config.site_count = 1;
+    svc->config.takeover_count = 2;
+    svc->config.takeover[0] =
+        (struct takeover_step){ .name = "warm", .action = "http", .on_failure = ON_FAILURE_CONTINUE };
+    svc->config.takeover[1] = (struct takeover_step){ .name = "dns", .action = "cloudflare" };
+    await_lack("app: check of receiver chat");
+    assert_ptr_equal(strstr(lacks, "app: check of step dns"), lacks);
+    assert_says(lacks, "app: check of step warm");
+    assert_false(checks_dns_passed(checks, 0));
+    svc->config.takeover_count = 1;
+    svc->config_version++;
+    while (!checks_dns_passed(checks, 0))
+        await_lack("app: check of step warm");
+    assert_null(strstr(lacks, "step dns"));
+}
+
+TEST(only_the_checks_that_failed_are_repeated_before_the_next_whole_round)
+{
+    struct service *svc = add_service("app", RECEIVER_PAGERDUTY);
+
+    svc->config.site_count = 1;
+    svc->config.takeover_count = 2;
+    svc->config.takeover[0] = (struct takeover_step){ .name = "good", .action = "cloudflare" };
+    svc->config.takeover[1] = (struct takeover_step){ .name = "warm", .action = "http" };
+    await_lack("app: check of receiver chat");
     assert_true(checks_dns_passed(checks, 0));
-    assert_false(checks_dns_passed(checks, 1));
+    for (unsigned round = 1; round <= 2; round++) {
+        skipped_us += round == 1 ? 30000000 : 570000000;
+        for (unsigned before = failed_count; failed_count == before;)
+            (void)uv_run(&loop, UV_RUN_ONCE);
+        assert_int_equal(good_count, round);
+    }
 }
 
 TEST(an_outage_does_not_clear_what_is_wrong_with_a_receiver)
