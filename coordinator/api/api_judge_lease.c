@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/text.h"
+#include "core/first_lease.h"
 #include "core/plan.h"
 #include "core/rival.h"
 #include "core/standby.h"
@@ -123,22 +124,45 @@ void api_judge_ended_lease(const struct state *s, const struct service *svc, str
     }
 }
 
+static void judge_first_rival(const struct state *s, const struct service *svc, site_id rival,
+                              struct api_judgement *out)
+{
+    const char *site = state_site_name(s, svc->config.primary), *other = state_site_name(s, rival);
+
+    if (service_own_opinion(s, svc, svc->config.primary)->role == ROLE_STANDBY) {
+        api_say(out, API_CRITICAL, "the services file calls %s the primary, but that is a standby, and %s is none",
+                site, other);
+        api_way_out(out, "write `primary: %s` in the services file, and apply it", other);
+        return;
+    }
+    api_say(out, API_CRITICAL,
+            "the services file calls %s the primary, but %s is no standby: each may have writes that the other lacks",
+            site, other);
+    api_way_out(out, "keep the server that your clients write to; after a failover that is the one with the higher "
+                     "timeline. Stop the other, copy its data directory away, and make it a standby by hand, or take "
+                     "it out of `sites`. Correct `primary` and apply");
+}
+
+/* A server that has loaded lease_guard is closed until its node opens it, in shadow too. */
+static void judge_first_unheard(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const char *site = state_site_name(s, svc->config.primary);
+
+    api_say(out, API_WARNING,
+            "not guarded yet: %s has no coordinator in contact, and refuses writes if its PostgreSQL was started with "
+            "lease_guard since",
+            site);
+    api_way_out(out, "start coordd at %s; its node file must list %s under `local`", site, svc->config.name);
+}
+
 void api_judge_unguarded(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     const char *site = state_site_name(s, svc->config.primary);
     enum obstacle obstacle = service_own_opinion(s, svc, svc->config.primary)->obstacle;
-    site_id standby = standby_unproven(s, svc), rival = rival_before_first_lease(s, svc);
+    site_id standby = first_lease_awaited(s, svc, &svc->config), rival = first_lease_rival(s, svc, &svc->config);
 
     if (rival != SITE_NONE) {
-        api_say(
-            out, API_CRITICAL,
-            "the services file calls %s the primary, but %s is no standby: each may have writes that the other lacks",
-            site, state_site_name(s, rival));
-        api_way_out(out,
-                    "keep the server that your clients write to; after a failover that is the one with the higher "
-                    "timeline. Stop the other, copy its data directory away, and make it a standby by hand. Correct "
-                    "`primary` and apply. If writes are refused meanwhile: coordctl pause %s, and restart the primary",
-                    svc->config.name);
+        judge_first_rival(s, svc, rival, out);
         return;
     }
     if (obstacle == OBSTACLE_NONE && standby != SITE_NONE) {
@@ -149,6 +173,14 @@ void api_judge_unguarded(const struct state *s, const struct service *svc, struc
         api_way_out(out,
                     "start coordd and the standby at %s, or, if it has no server, take it out of the service's sites",
                     state_site_name(s, standby));
+        if (service_enforced(svc))
+            text_add(out->way_out, sizeof out->way_out,
+                     "; to write sooner, if %s has the newest data and no other server takes writes: coordctl pause %s",
+                     site, svc->config.name);
+        return;
+    }
+    if (!service_site_heard(s, svc, svc->config.primary)) {
+        judge_first_unheard(s, svc, out);
         return;
     }
     api_say(out, API_WARNING,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "core/first_lease.h"
 #include "core/gates.h"
 #include "core/rejoin.h"
 #include "core/rival.h"
@@ -67,20 +68,17 @@ static void say_service_set(struct state *s, const struct command *c, const stru
         event_add(s, FACT_SERVICE_SET, in->service, SITE_NONE, 0, "%s\t%s", words[in->change], c->who);
 }
 
-static bool begins_enforcement(const struct service *svc, enum service_change change)
-{
-    return svc->config.mode != MODE_SHADOW &&
-           ((change == SERVICE_ARM && !svc->paused) || (change == SERVICE_RESUME && svc->armed));
-}
-
 void fsm_service_set(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_service_set *in = &c->service_set;
     struct service *svc = fsm_service(s, in->service, o);
-    bool enforced;
+    const char *objection;
+    bool armed, paused, enforced;
 
     if (svc == NULL)
         return;
+    armed = svc->armed || in->change == SERVICE_ARM;
+    paused = in->change == SERVICE_PAUSE || (svc->paused && in->change == SERVICE_ARM);
     if (in->change == SERVICE_PAUSE_OVER && !service_pause_over(svc, s->now_ms)) {
         fsm_refuse(o, "its pause is not over");
         return;
@@ -110,14 +108,14 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
             state_site_name(s, rival_stand_in(svc)));
         return;
     }
-    if (begins_enforcement(svc, in->change) && rival_before_first_lease(s, svc) != SITE_NONE) {
-        fsm_refuse(o, "%s is no standby, so the primary would get no lease and refuse writes: see coordctl status",
-                   state_site_name(s, rival_before_first_lease(s, svc)));
+    objection = first_lease_objection(s, svc, &svc->config, armed, paused);
+    if (objection != NULL) {
+        fsm_refuse(o, "%s", objection);
         return;
     }
     enforced = service_enforced(svc);
-    svc->armed = svc->armed || in->change == SERVICE_ARM;
-    svc->paused = in->change == SERVICE_PAUSE || (svc->paused && in->change == SERVICE_ARM);
+    svc->armed = armed;
+    svc->paused = paused;
     if (in->change == SERVICE_PAUSE) {
         char why[PAUSE_WHY_BYTES];
 

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
+#include "core/first_lease.h"
 #include "core/partner.h"
 #include "core/rival.h"
 #include "core/standby.h"
@@ -89,6 +90,8 @@ static bool changes_who_may_take_over(const struct service *svc, const struct se
 /* NULL if the service's configuration may be replaced by `next` now (NULL: removed). Else why not. */
 static const char *change_refused(const struct state *s, const struct service *svc, const struct service_config *next)
 {
+    const char *objection;
+
     if (operation_active(&svc->operation) && (next == NULL || !mends_steps(svc, next)))
         return "an operation is active: finish or abort it first (once the database has moved, `takeover` may be "
                "corrected)";
@@ -99,10 +102,9 @@ static const char *change_refused(const struct state *s, const struct service *s
     if (next->mode == MODE_SHADOW && service_enforced(svc) && rival_stand_in(svc) != SITE_NONE &&
         verdict_takes_logins(s, svc, rival_stand_in(svc)))
         return "shadow gives up the writes of a standby that was promoted under broken glass: see coordctl status";
-    if (svc->config.mode == MODE_SHADOW && next->mode != MODE_SHADOW && svc->armed && !svc->paused &&
-        rival_before_first_lease(s, svc) != SITE_NONE)
-        return "another site's server is no standby, so the primary would get no lease and refuse writes: see coordctl "
-               "status";
+    objection = first_lease_objection(s, svc, next, svc->armed, svc->paused);
+    if (objection != NULL)
+        return objection;
     if (misleads_teardown(svc, next))
         return "drill-isolated cannot change before its drill is torn down (coordctl drill status)";
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/text.h"
+#include "core/first_lease.h"
 #include "core/gates.h"
 #include "core/partner.h"
 #include "core/plan.h"
@@ -64,7 +65,7 @@ static void follow_server(struct state *s, service_id service, const struct enfo
 /* The first grant trusts the configuration, so it needs a check: the own node of every other eligible site must see a standby there. */
 static const char *others_are_standbys(const struct state *s, const struct service *svc)
 {
-    site_id site = standby_unproven(s, svc);
+    site_id site = first_lease_awaited(s, svc, &svc->config);
 
     if (site == SITE_NONE)
         return NULL;

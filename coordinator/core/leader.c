@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/admission.h"
+#include "core/first_lease.h"
 #include "core/gates.h"
 #include "core/leader_steps.h"
 #include "core/plan.h"
@@ -411,12 +412,13 @@ static bool next_takeover(const struct state *s, service_id service, struct comm
     return true;
 }
 
-static bool next_pause_over(const struct service *svc, service_id service, int64_t now_ms, struct command *out)
+static bool next_pause_over(const struct state *s, service_id service, int64_t now_ms, struct command *out)
 {
+    const struct service *svc = &s->services[service];
     enum operation_state state = svc->operation.state;
 
     if (!service_pause_over(svc, now_ms) || state == OPERATION_PREPARING || state == OPERATION_RUNNING ||
-        state == OPERATION_UNDOING)
+        state == OPERATION_UNDOING || first_lease_objection(s, svc, &svc->config, svc->armed, false) != NULL)
         return false;
     command_clear(out, COMMAND_SERVICE_SET);
     out->service_set.service = service;
@@ -450,7 +452,7 @@ static bool next_for_service(const struct leader *l, const struct state *s, serv
     const struct service *svc = &s->services[service];
 
     if (next_expiry(l, s, service, out) || next_executor(s, service, out) || next_time(svc, now_ms, out) ||
-        next_pause_over(svc, service, now_ms, out) || drill_ends(s, service, now_ms, out) ||
+        next_pause_over(s, service, now_ms, out) || drill_ends(s, service, now_ms, out) ||
         schedule_ends(s, service, out))
         return true;
     switch (svc->operation.state) {

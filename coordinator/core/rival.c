@@ -117,18 +117,6 @@ site_id rival_open_besides(const struct state *s, const struct service *svc, sit
     return SITE_NONE;
 }
 
-site_id rival_before_first_lease(const struct state *s, const struct service *svc)
-{
-    for (unsigned i = 0; svc->primary == SITE_NONE && i < svc->config.site_count; i++) {
-        site_id site = svc->config.sites[i].site;
-        const struct opinion *own = service_own_opinion(s, svc, site);
-
-        if (site != svc->config.primary && own->role == ROLE_PRIMARY && own->word == OPINION_UP)
-            return site;
-    }
-    return SITE_NONE;
-}
-
 site_id rival_stand_in(const struct service *svc)
 {
     for (site_id site = 0; site < SITES_MAX; site++)

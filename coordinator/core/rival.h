@@ -21,8 +21,6 @@ bool rival_primary_is_away(const struct service *svc, int64_t now_ms);
 /* Each gives SITE_NONE if there is none. `target` is left out, and may be SITE_NONE. */
 site_id rival_besides(const struct service *svc, site_id target);
 site_id rival_open_besides(const struct state *s, const struct service *svc, site_id target);
-/* No lease was granted yet, and a server at another site than the configured primary runs out of recovery. */
-site_id rival_before_first_lease(const struct state *s, const struct service *svc);
 site_id rival_stand_in(const struct service *svc);
 site_id rival_open_stand_in(const struct state *s, const struct service *svc);
 /* A node that is heard says that the site's server takes writes without a lease. */

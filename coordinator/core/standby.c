@@ -132,18 +132,6 @@ bool standby_ready(const struct service *svc, site_id site, int slot)
     return slot >= 0 && view->opinions[slot].ready && view->opinions[slot].word != OPINION_FAILED && !view->behind;
 }
 
-site_id standby_unproven(const struct state *s, const struct service *svc)
-{
-    for (unsigned i = 0; i < svc->config.site_count; i++) {
-        site_id site = svc->config.sites[i].site;
-
-        if (site != svc->config.primary &&
-            (!service_site_heard(s, svc, site) || service_own_opinion(s, svc, site)->role != ROLE_STANDBY))
-            return site;
-    }
-    return SITE_NONE;
-}
-
 bool standby_branched(const struct state *s, const struct service *svc, site_id site)
 {
     const struct opinion *own = site < SITES_MAX ? service_own_opinion(s, svc, site) : NULL;

@@ -30,8 +30,6 @@ bool standby_ready(const struct service *svc, site_id site, int slot);
 bool standby_primary_writes(const struct state *s, const struct service *svc);
 /* The site's own node is heard, and reports that its server streams. */
 bool standby_receives(const struct state *s, const struct service *svc, site_id site);
-/* A site other than the configured primary whose own node is silent, or sees no standby there. SITE_NONE: there is none. */
-site_id standby_unproven(const struct state *s, const struct service *svc);
 /* Its node has found it on a timeline that the primary never had. It may lack any number of writes, whatever it has confirmed. `site` may be SITE_NONE. */
 bool standby_branched(const struct state *s, const struct service *svc, site_id site);
 

@@ -50,6 +50,8 @@ TEST_ON(a_synchronous_service_is_not_told_that_resume_starts_its_failover, struc
     assert_says(judge(k)->way_out, "coordctl pause app (after that, only a promotion by hand moves it)");
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_says(judge(k)->way_out, "coordctl promote site-b -s app (during a pause it asks for more options)");
+    core_app(k)->paused_until_ms = k->now_ms + 60000;
+    assert_says(judge(k)->way_out, "coordctl pause without --for, then coordctl promote");
 }
 
 /* Without its partner, a virtual machine that was only paused could acknowledge writes after the move. */
@@ -197,30 +199,52 @@ TEST_ON(the_standby_that_holds_up_the_first_lease_is_named, struct core *k)
     assert_int_equal(judge(k)->health, API_WARNING);
 }
 
-TEST_ON(a_second_primary_before_the_first_lease_is_critical_and_nothing_closes_the_first, struct core *k)
+static bool put_first(struct core *k, enum mode mode, site_id primary)
+{
+    struct command_service_put *put = &core_command(k, COMMAND_SERVICE_PUT)->service_put;
+
+    put->replaces = core_app(k)->config_version;
+    put->config = core_app(k)->config;
+    put->config.mode = mode;
+    put->config.primary = primary;
+    return core_apply(k);
+}
+
+TEST_ON(beside_a_second_primary_nothing_opens_or_closes_a_server_before_the_first_lease, struct core *k)
 {
     struct opinion *other = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
 
     core_app(k)->primary = SITE_NONE;
     core_app(k)->lease = (struct lease){ 0 };
-    core_app(k)->armed = false;
     other->role = ROLE_PRIMARY;
+    assert_false(core_set(k, SERVICE_PAUSE));
+    assert_false(put_first(k, MODE_SHADOW, A));
+    core_app(k)->armed = false;
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_says(judge(k)->summary, "calls site-a the primary, but site-b is no standby");
     assert_false(core_set(k, SERVICE_ARM));
     assert_accepted(core_set(k, SERVICE_PAUSE) && core_set(k, SERVICE_ARM), k);
     assert_false(core_set(k, SERVICE_RESUME));
+    core_app(k)->paused_until_ms = k->state.now_ms;
+    assert_false(core_set(k, SERVICE_PAUSE_OVER));
     core_app(k)->config.mode = MODE_SHADOW;
     assert_accepted(core_set(k, SERVICE_RESUME), k);
-    for (unsigned follows = 0; follows <= 1; follows++) {
-        struct command_service_put *put = &core_command(k, COMMAND_SERVICE_PUT)->service_put;
+    assert_false(put_first(k, MODE_AUTO, A));
+    core_app(k)->views[A].opinions[state_member_slot(&k->state, NODE_A)].role = ROLE_STANDBY;
+    assert_says(judge(k)->way_out, "write `primary: site-b`");
+    assert_accepted(put_first(k, MODE_AUTO, B), k);
+}
 
-        put->replaces = core_app(k)->config_version;
-        put->config = core_app(k)->config;
-        put->config.mode = MODE_AUTO;
-        other->role = follows ? ROLE_STANDBY : ROLE_PRIMARY;
-        assert_int_equal(core_apply(k), follows);
-    }
+TEST_ON(shadow_is_not_left_while_the_first_lease_waits_for_a_standby, struct core *k)
+{
+    core_app(k)->primary = SITE_NONE;
+    core_app(k)->lease = (struct lease){ 0 };
+    core_app(k)->config.mode = MODE_SHADOW;
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_says(judge(k)->way_out, "start coordd at site-a");
+    assert_accepted(core_heard(k, NODE_A, true) && core_heard(k, NODE_B, false), k);
+    assert_false(put_first(k, MODE_AUTO, A));
+    assert_accepted(core_heard(k, NODE_B, true) && put_first(k, MODE_AUTO, A), k);
 }
 
 TEST_ON(a_partner_that_stops_streaming_behind_an_unheard_holder_is_critical, struct core *k)
