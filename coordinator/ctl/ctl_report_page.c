@@ -144,6 +144,11 @@ void ctl_report_recovery(struct ctl_page *page, const struct json_t *move, const
             "With the steps that follow the database, the move to %s took %s. Replication is sync, so clients "
             "could write only later, when the old primary had become a standby. These times leave that out.%s",
             to, ctl_span(recovery_ms).text, wanted_ms > 0 && recovery_ms > wanted_ms ? judged.text : "");
+    else if (recovery_ms >= 0 && ctl_number(move, "closed_since_ms", 0) <= 0)
+        ctl_page_text(page,
+                      "With the steps that follow the database, the whole move to %s took at most %s: that counts from "
+                      "the old primary's last lease, and it may have served longer.%s",
+                      to, ctl_span(recovery_ms).text, wanted_ms > 0 && recovery_ms <= wanted_ms ? judged.text : "");
     else if (recovery_ms >= 0)
         ctl_page_text(page, "With the steps that follow the database, the whole move to %s took %s.%s", to,
                       ctl_span(recovery_ms).text, wanted_ms > 0 ? judged.text : "");

@@ -377,3 +377,11 @@ TEST(a_reason_beyond_ascii_matches_its_link)
     write_file("report", out);
     assert_int_equal(verify("report"), 0);
 }
+
+TEST(the_end_of_a_lease_that_was_not_enforced_is_not_taken_for_the_start_of_the_outage)
+{
+    make_page("{\"recovery_ms\":9000,\"objective\":{\"recovery_ms\":1000},\"operation\":{\"past_no_return\":true}}");
+    assert_says(out, "clients could not write is not known");
+    assert_says(out, "took at most 9");
+    assert_null(strstr(out, "missed"));
+}
