@@ -6,14 +6,19 @@
  *   --keep-going         do not stop at the first seed that fails */
 #include <inttypes.h>
 #include <malloc.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/time.h>
 #include <time.h>
+#include <unistd.h>
 
+#include "base/check.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/status_check.h"
 
+#define SEED_CPU_S_MAX 120 /* and a second more for each simulated one; most seeds take a tenth of a second */
 #define SIM_NODES_MAX 7
 #define METRO_SERVICES_MAX 6 /* more of them run at the pace of a region: the same life at a quarter of the events */
 
@@ -186,6 +191,24 @@ static double elapsed_s(const struct timespec *begin)
     return (double)(now.tv_sec - begin->tv_sec) + (double)(now.tv_nsec - begin->tv_nsec) / 1e9;
 }
 
+static char stuck_text[96];
+
+static void on_stuck(int number)
+{
+    (void)number;
+    _exit(write(STDERR_FILENO, stuck_text, strlen(stuck_text)) < 0 ? 2 : 1);
+}
+
+/* Processor time is counted, so that a busy machine fails no seed. */
+static void limit_seed(const struct run_options *run, uint64_t seed)
+{
+    const struct itimerval limit = { .it_value.tv_sec = SEED_CPU_S_MAX + (time_t)run->seconds };
+
+    (void)snprintf(stuck_text, sizeof stuck_text, "a seed does not end: sim_world --seed %" PRIu64 " --verbose\n",
+                   seed);
+    ASSERT(signal(SIGVTALRM, on_stuck) != SIG_ERR && setitimer(ITIMER_VIRTUAL, &limit, NULL) == 0);
+}
+
 int main(int argc, char **argv)
 {
     struct run_options run = { .first = 1, .last = 100, .seconds = 40, .status_every = 3 };
@@ -204,6 +227,7 @@ int main(int argc, char **argv)
     clock_gettime(CLOCK_MONOTONIC, &begin);
     for (uint64_t seed = run.first; seed <= run.last; seed++) {
         seeds++;
+        limit_seed(&run, seed);
         if (!run_seed(&run, seed, &totals) && !run.keep_going)
             break;
     }
