@@ -109,6 +109,17 @@ static bool leads_with_partner(const struct daemon *d, service_id service)
     return partner_wanted(svc) && svc->primary == state_site(d->node.state, d->config->site);
 }
 
+/* Of a server that is silent or a standby, the log knows more than the guard's last answer. describe_trouble() still names the file. */
+static bool glass_comes_first(const struct daemon *d, const struct daemon_guard *guard, service_id service)
+{
+    const struct state *s = d->node.state;
+    site_id own = state_site(s, d->config->site);
+
+    if (!guard->glass_broken || own == SITE_NONE || !node_knows_leader(&d->node))
+        return guard->glass_broken;
+    return guard->silent[0] == '\0' && service_own_opinion(s, &s->services[service], own)->role != ROLE_STANDBY;
+}
+
 /* The first of: broken glass, a site that this node cannot probe, and what is wrong with the server beside it. */
 static void describe_trouble(struct daemon *d, service_id service, char *out, size_t capacity_bytes)
 {
@@ -190,7 +201,7 @@ static void describe_lease(void *ctx, service_id service, struct api_promises *o
     const struct daemon_guard *guard = asked_guard(d, service);
 
     api_describe_lease(&d->node, service, out);
-    out->glass_broken = guard != NULL && guard->glass_broken;
+    out->glass_broken = guard != NULL && glass_comes_first(d, guard, service);
     out->guard_silent = guard != NULL && guard->silent[0] != '\0';
     out->glass_elsewhere =
         out->glass_broken && state_site(d->node.state, d->config->site) != d->node.state->services[service].primary;
