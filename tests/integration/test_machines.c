@@ -146,12 +146,15 @@ TEST(a_program_that_is_no_agent_is_not_quoted)
 
 TEST(the_arguments_of_a_command_that_an_agent_could_not_start_are_not_shown)
 {
-    const struct child_result result = { .output = "",
-                                         .errors = "ERROR: Cannot run command snmpget -A 'hunter2' pdu\n" };
+    struct child_result result = { .output = "", .errors = "ERROR: Cannot run command snmpget -A 'hunter2' pdu\n" };
     char said[200];
 
     fence_program_said(&(struct allowed_program){ .show_output = true }, &result, said, sizeof said);
     assert_says(said, "Cannot run command snmpget");
+    assert_null(strstr(said, "hunter2"));
+    result.errors = "ERROR: Unable to run ipmitool -P hunter2\n";
+    fence_program_said(&(struct allowed_program){ .show_output = true }, &result, said, sizeof said);
+    assert_says(said, "Unable to run ipmitool");
     assert_null(strstr(said, "hunter2"));
 }
 
