@@ -6,10 +6,12 @@
 
 BEGIN;
 -- Every node uses this role to probe the server and to write a test row.
-CREATE ROLE coord LOGIN PASSWORD 'change me' IN ROLE pg_monitor;
+CREATE ROLE coord LOGIN PASSWORD 'change me';
+GRANT pg_monitor TO coord;
 
 -- For the node beside the server, which promotes it. This role has no password: pg_ident.conf maps to it, through the local socket only.
-CREATE ROLE coord_local LOGIN IN ROLE coord, pg_checkpoint;
+CREATE ROLE coord_local LOGIN;
+GRANT coord, pg_checkpoint TO coord_local;
 GRANT ALTER SYSTEM ON PARAMETER primary_conninfo, wal_retrieve_retry_interval, synchronous_standby_names TO coord_local;
 
 -- An old primary becomes a standby by itself: pg_rewind reads from the new primary, in the database `postgres`. `replicator` stands for the role that

@@ -1,5 +1,6 @@
 /* check_host: passes if the node itself is in order (certificates, disk, programs, fence agents, keys), and its server accepts its login, lets it promote, and could be rewound. */
 #include "action/steps.h"
+#include "base/text.h"
 #include "postgres/promote.h"
 #include "postgres/upkeep.h"
 
@@ -14,7 +15,9 @@ static const char question[] =
 
 static void on_answer(struct attempt *a, const struct pg_result *result, const struct error *err)
 {
-    if (err != NULL)
+    if (result != NULL && err != NULL && text_equal(result->sqlstate, PG_NO_PRIVILEGE))
+        step_end_failed(a, "%s; repeat the GRANTs of setup.sql at the primary", err->text);
+    else if (err != NULL)
         step_end_failed(a, "%s", err->text);
     else if (result->row_count != 1 || result->column_count != 1)
         step_end_failed(a, "PostgreSQL gave an answer of another shape than was asked for");

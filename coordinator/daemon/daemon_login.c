@@ -16,7 +16,6 @@
 #define LOGIN_PERIOD_US 10000000
 #define LOGIN_FAILURES 2 /* in a row, before status warns: one may be a busy moment */
 #define VOLUME_TURNS 2   /* without a good answer: a volume that is only slow must not prevent a failover */
-#define NO_PRIVILEGE "42501"
 #define STARTS_OR_STOPS "57P03"
 
 static const char *flaw_in(const struct pg_result *result)
@@ -40,7 +39,7 @@ static void on_flaw(void *ctx, const struct pg_result *result, const struct erro
 
     if (err == NULL)
         text_set(guard->flaw, sizeof guard->flaw, "%s", flaw_in(result));
-    else if (text_equal(result->sqlstate, NO_PRIVILEGE))
+    else if (text_equal(result->sqlstate, PG_NO_PRIVILEGE))
         text_set(guard->flaw, sizeof guard->flaw, "%s; repeat the GRANTs of setup.sql at the primary", err->text);
     else if (text_equal(result->sqlstate, PROMOTE_NO_LOCALE))
         text_set(guard->flaw, sizeof guard->flaw, PROMOTE_NO_LOCALE_FORMAT, TEXT_SHORT(err->text, 120));
@@ -55,14 +54,15 @@ static void on_remark(void *ctx, const struct pg_result *result, const struct er
     struct daemon_guard *guard = ctx;
     const char *slot = guard->login_slot;
 
-    if (err != NULL && !text_equal(result->sqlstate, NO_PRIVILEGE)) {
+    if (err != NULL && !text_equal(result->sqlstate, PG_NO_PRIVILEGE)) {
         pg_close(guard->login);
         return;
     }
     if (err == NULL)
         text_set(guard->remark, sizeof guard->remark, "%s", flaw_in(result));
     else
-        text_set(guard->remark, sizeof guard->remark, "coordd needs the rights of pg_monitor: %s", err->text);
+        text_set(guard->remark, sizeof guard->remark, "coordd lacks a right (GRANT pg_monitor TO coord): %s",
+                 err->text);
     pg_query_begin(guard->login, promote_flaw_sql, &slot, 1, LOGIN_TIMEOUT_MS, on_flaw, guard);
 }
 
@@ -110,7 +110,7 @@ static bool keeps_out(const char *sqlstate, const struct error *err)
     if (err->status != STATUS_REFUSED)
         return err->status == STATUS_INVALID || err->status == STATUS_UNREACHABLE;
     return strncmp(sqlstate, authorization, 2) == 0 || strncmp(sqlstate, no_such_database, 2) == 0 ||
-           text_equal(sqlstate, NO_PRIVILEGE);
+           text_equal(sqlstate, PG_NO_PRIVILEGE);
 }
 
 static void on_login(void *ctx, const char *sqlstate, const struct error *err)

@@ -19,6 +19,7 @@
 #define PG_COLUMNS_MAX 24
 #define PG_RESULT_BYTES_MAX (16 * 1024) /* all texts of one result with their NULs; more is STATUS_FULL */
 #define PG_CONNINFO_MAX 1024
+#define PG_NO_PRIVILEGE "42501" /* SQLSTATE */
 
 struct pg; /* opaque: owns the connection, a timer and the watch of its socket */
 
