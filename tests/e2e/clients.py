@@ -20,7 +20,7 @@ POOLER_PORT, BALANCER_PORT = 16432, 15433
 
 POOLER = """\
 [databases]
-app = host={a},{b} port={port} user=app connect_query='select pg_terminate_backend(pg_backend_pid()) where current_setting(''in_hot_standby'') = ''on'''
+app = host={a},{b} port={port} user=app connect_query='set local role none; select pg_terminate_backend(pg_backend_pid()) where current_setting(''in_hot_standby'') = ''on'''
 [pgbouncer]
 listen_addr = 127.0.0.1
 listen_port = {pooler}
@@ -29,7 +29,7 @@ auth_type = any
 pool_mode = transaction
 server_login_retry = 0.2
 server_check_delay = 0
-server_check_query = select pg_terminate_backend(pg_backend_pid()) where current_setting('in_hot_standby') = 'on'
+server_check_query = set local role none; select pg_terminate_backend(pg_backend_pid()) where current_setting('in_hot_standby') = 'on'
 """
 
 BALANCER = """\
