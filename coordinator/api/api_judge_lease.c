@@ -239,6 +239,14 @@ static void judge_stand_in(const struct state *s, const struct service *svc, sit
 {
     const char *rival = state_site_name(s, site), *primary = state_site_name(s, svc->primary), *name = svc->config.name;
 
+    if (service_lease_predates_recovery(s, svc)) {
+        api_say(out, API_CRITICAL,
+                "%s was promoted and may have newer writes, but in the recovered log the primary is %s, which gets no "
+                "lease until you choose between them",
+                rival, primary);
+        api_way_out(out, "follow \"If the recovered log lacks a promotion\" in docs/members.md");
+        return;
+    }
     api_say(out, API_CRITICAL,
             "%s %s writes without a lease, but the cluster's primary is %s, which gets no lease until you choose "
             "between them",

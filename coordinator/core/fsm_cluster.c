@@ -97,7 +97,7 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
         return;
     }
     if (in->change == SERVICE_PAUSE && rival_open_stand_in(s, svc) != SITE_NONE) {
-        fsm_refuse(o, "a pause would open the primary while %s takes writes under broken glass: see coordctl status",
+        fsm_refuse(o, "a pause would open the primary while %s may take writes: see coordctl status",
                    state_site_name(s, rival_open_stand_in(s, svc)));
         return;
     }

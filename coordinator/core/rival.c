@@ -44,7 +44,7 @@ static bool stands_in(const struct state *s, const struct service *svc, uint32_t
     bool just_back = svc->returned_ms != 0 && svc->returned_ms > s->now_ms - JUST_BACK_MS;
 
     return service_enforced(svc) && mark_branched(&svc->mark, timeline) &&
-           (rival_primary_is_away(svc, s->now_ms) || just_back);
+           (rival_primary_is_away(svc, s->now_ms) || just_back || service_lease_predates_recovery(s, svc));
 }
 
 /* `timeline` is an opinion's glass_timeline. */
@@ -96,6 +96,8 @@ void rival_follow(struct state *s, service_id service)
             view->stands_in = false;
         if (rival_is_open(s, svc, site))
             note(s, service, site, glass_timeline(s, view));
+        else if (service_lease_predates_recovery(s, svc) && rival_may_be_newer(s, svc, site))
+            note(s, service, site, service_own_opinion(s, svc, site)->later_timeline);
         else if (serves || site == svc->primary)
             view->rival = false;
     }

@@ -1,7 +1,8 @@
 /* A rival is a server at another site than the primary's that may have taken writes without a lease: usually a standby that a person has promoted under broken
  * glass. No certificate covers it. So a move to a third site would make a second primary, or lose the rival's writes.
  *
- * A rival that was promoted under broken glass while the primary was away is a stand-in. The clients use it, so the primary must not open again by itself. */
+ * A rival that was promoted under broken glass while the primary was away is a stand-in, and so is one whose promotion a forced recovery has forgotten.
+ * The clients use it, so the primary must not open again by itself. */
 #ifndef COORD_CORE_RIVAL_H
 #define COORD_CORE_RIVAL_H
 

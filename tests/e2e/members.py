@@ -102,15 +102,37 @@ def a_survivor_is_recovered_when_two_of_three_are_lost(stage: Stage) -> None:
     stage.expect(lab.server("site-b").in_recovery(), "site-b is still a standby")
 
 
-@scenario()
-def a_lost_majority_that_comes_back_after_a_recovery_opens_no_primary(stage: Stage) -> None:
-    lab = stage.lab
-    survivor, lost = lab.node("b1"), (lab.node("a1"), lab.node("c1"))
-    for node in (*lost, survivor):
+def recover(stage: Stage, survivor: CoordNode) -> None:
+    for node in stage.lab.nodes:
         node.kill()
     cluster = survivor.recover_text().split(" of cluster ")[1][:16]
     survivor.recover_text("--force", "--reason", "two hosts burnt", "--confirm", cluster)
     survivor.start()
+
+
+@scenario()
+def a_recovery_that_forgets_a_failover_does_not_open_the_old_primary(stage: Stage) -> None:
+    lab = stage.lab
+    survivor = lab.node("a1")
+    lab.a.kill()
+    stage.moved()
+    lab.node("c1").ctl("pause", "app")
+    lab.server("site-a").start()
+    recover(stage, survivor)
+    lab.until(lambda: "in the recovered log the primary is site-a" in survivor.service()["summary"], 30, "status asks for a choice")
+    stage.old_server_refuses()
+    stage.expect("would open the primary" in stage.ctl_refused("site-a", "pause", "app"), "a pause is refused")
+    stage.counts(lost=None)
+    lab.server("site-b").stop()
+    lab.until(lambda: survivor.ctl("pause", "app"), 30, "a pause, which gives up the writes of site-b")
+    lab.until(lambda: lab.try_write("site-a"), 30, "a write at site-a")
+
+
+@scenario()
+def a_lost_majority_that_comes_back_after_a_recovery_opens_no_primary(stage: Stage) -> None:
+    lab = stage.lab
+    survivor, lost = lab.node("b1"), (lab.node("a1"), lab.node("c1"))
+    recover(stage, survivor)
     lab.until(lambda: set(roles(survivor)) == {"b1"} and not lab.try_write("site-a"), 20, "a cluster of one, and the end of the lease")
     for node in lost:
         node.start()

@@ -138,8 +138,21 @@ TEST_ON(the_primary_gets_no_lease_beside_a_stand_in_until_a_person_pauses, struc
     glass_is_seen(k, 0);
     assert_accepted(core_expire(k), k);
     assert_refused(core_grant(k, A, true), k);
-    core_expect_reason(k, "promoted under broken glass");
+    core_expect_reason(k, "promoted while this server was away");
     assert_accepted(core_set(k, SERVICE_PAUSE) && core_set(k, SERVICE_RESUME) && core_grant(k, A, true), k);
+}
+
+TEST_ON(a_closed_server_on_a_later_timeline_stands_in_only_after_a_forced_recovery, struct core *k)
+{
+    struct opinion *own = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
+
+    own->role = ROLE_PRIMARY;
+    own->later_timeline = 2;
+    serve_for(k, 5000);
+    k->state.generation_index = k->state.applied_index;
+    assert_accepted(core_expire(k), k);
+    assert_refused(core_grant(k, A, true), k);
+    core_expect_reason(k, "promoted while this server was away");
 }
 
 TEST_ON(a_node_that_has_just_started_is_believed_about_a_stand_in, struct core *k)
