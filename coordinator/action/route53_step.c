@@ -414,6 +414,8 @@ static void ask(struct attempt *a)
     ASSERT(!a->checks || !is_change(r));
     if (!may_ask(r)) {
         step_waits(a, "its turn to ask Route 53, which limits the rate of requests");
+        if (a->checks) /* the steps of many services may be ahead of it, which is no finding */
+            a->deadline_ms += PAUSE_MS;
         try_again(r, ask);
         return;
     }

@@ -267,6 +267,11 @@ class Route53(Amazon):
         self.make(TTL=60, SetIdentifier="site-b", Weight=0, ResourceRecords=[{"Value": "192.0.2.2"}])
         self.assertIn("has ttl 3600, not 60", self.check(action="route53_sets"))
 
+    def test_the_time_that_a_check_waits_in_line_does_not_count(self) -> None:
+        names = tuple(f"app{number}.example.org" for number in range(16))  # 48 requests need 12 s
+        with mock.patch.dict(os.environ, DEADLINE_MS="8000"):
+            self.assertEqual(self.check(names=names).splitlines(), [FINE] * len(names))
+
     def test_a_private_zone_needs_no_delegation(self) -> None:
         self.zone = self.sdk.create_hosted_zone(Name=ZONE, CallerReference="private", HostedZoneConfig={"PrivateZone": True},
                                                 VPC={"VPCRegion": "us-east-1", "VPCId": "vpc-1"})["HostedZone"]["Id"]
