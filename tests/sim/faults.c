@@ -108,7 +108,7 @@ void faults_later(struct world *w, enum undo_kind kind, unsigned a, int64_t most
 
 unsigned faults_server_number(const struct server *s)
 {
-    return (unsigned)s->service->number * WORLD_DATA_SITES_MAX + s->site;
+    return (unsigned)(s->service - s->world->services) * WORLD_DATA_SITES_MAX + s->site;
 }
 
 struct world_service *faults_service(struct world *w)
@@ -345,6 +345,10 @@ static void draw_focused(struct world *w)
 
 static void draw(struct world *w, const struct faults_options *o)
 {
+    if (w->options.removals && sim_chance(w->sim, 250000)) {
+        people_remove_and_add(w);
+        return;
+    }
     if (o->busy && sim_chance(w->sim, 600000)) {
         people_work(w);
         return;

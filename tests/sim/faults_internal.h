@@ -74,6 +74,7 @@ void people_help(struct world_service *ws, bool patience_is_over);
 
 /* people_busy.c */
 void people_work(struct world *w);
+void people_remove_and_add(struct world *w);
 /* The service's mode or sites, or the members' votes, are not those of the world's options. */
 bool people_have_edited(const struct world_service *ws);
 void people_undo_edits(struct world_service *ws);

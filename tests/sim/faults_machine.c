@@ -64,7 +64,8 @@ static unsigned wiped_count(const struct world *w, bool at_data_sites)
 /* Never more than the quorum can lose, and of the data sites' nodes only one: without a node nobody promotes a server. */
 bool faults_may_wipe(const struct world *w, const struct simnode *n)
 {
-    if (n->wiped || w->options.votes_change || wiped_count(w, false) + 1 > (w->options.node_count - 1) / 2)
+    if (n->wiped || w->options.votes_change || w->options.removals ||
+        wiped_count(w, false) + 1 > (w->options.node_count - 1) / 2)
         return false;
     return !n->has_servers || wiped_count(w, true) == 0;
 }

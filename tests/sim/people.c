@@ -32,9 +32,12 @@ static void rebuild_others(struct world_service *ws, struct server *primary)
 {
     for (unsigned i = 0; i < ws->world->server_count; i++) {
         struct server *s = &ws->servers[i];
-        if (s == primary || s->host_dead || (!s->running && !s->switched_off) || s->process.paused)
+        bool stays_down =
+            s->switched_off || (ws->removed && s->half_written); /* no node rejoins before the first grant */
+
+        if (s == primary || s->host_dead || (!s->running && !stays_down) || s->process.paused)
             continue;
-        if (!s->in_recovery || s->switched_off || !server_follows(s, &primary->wal)) {
+        if (!s->in_recovery || stays_down || !server_follows(s, &primary->wal)) {
             sim_note(ws->world->sim, "people rebuild the server of site %u from site %u (service %u)", i, primary->site,
                      ws->number);
             server_rebuild(s, primary);
@@ -51,14 +54,15 @@ void people_rebuild(struct world_service *ws)
 
     if (primary == NULL)
         return;
-    if (primary->switched_off && svc->operation.state != OPERATION_RUNNING && svc->primary == ws->primary &&
-        !primary->host_dead) {
+    if (primary->switched_off && svc->operation.state != OPERATION_RUNNING &&
+        (ws->removed || svc->primary == ws->primary) && !primary->host_dead) {
         primary->switched_off = false; /* nothing came of it: it is the primary still */
         server_start(primary);
     }
     end_of_a_broken_glass(ws, primary);
     if (primary->running && !primary->in_recovery && !primary->process.paused && !operation_active(&svc->operation) &&
-        svc->primary == ws->primary && lease_live(&svc->lease) && svc->mark.instance == primary->guard.instance)
+        (ws->removed ||
+         (svc->primary == ws->primary && lease_live(&svc->lease) && svc->mark.instance == primary->guard.instance)))
         rebuild_others(ws, primary);
 }
 

@@ -197,13 +197,45 @@ void people_work(struct world *w)
         faults_lose_primary_site(w);
         move(ws);
     }
-    for (int64_t left = sim_between(w->sim, 3, 12); left > 0 && ws->primary != SITE_NONE; left--) {
+    for (int64_t left = sim_between(w->sim, 3, 12);
+         left > 0 && ws->primary != SITE_NONE && (!ws->removed || world_service(ws)->present); left--) {
         if (operation_active(&world_service(ws)->operation) && sim_chance(w->sim, 500000))
             in_operation[sim_random(w->sim, sizeof in_operation / sizeof in_operation[0])](ws);
         else
             any[sim_random(w->sim, sizeof any / sizeof any[0])](ws);
         world_run(w, sim_between(w->sim, 1, sim_chance(w->sim, 500000) ? 100 : 2500) * SIM_US_PER_MS);
     }
+}
+
+/* As the refusal advises: pause it, stop coordd at its primary, and wait. That node may also just be cut off, and miss both changes. */
+void people_remove_and_add(struct world *w)
+{
+    struct world_service *ws = &w->services[w->service_count - 1];
+    struct command_service_remove *removal = &w->scratch->service_remove;
+
+    if (ws->removed || ws->removed_count == WORLD_REMOVALS_MAX)
+        return;
+    people_set(ws, SERVICE_PAUSE);
+    world_run(w, sim_between(w->sim, 1, 1000) * SIM_US_PER_MS);
+    if (sim_chance(w->sim, 500000) && w->nodes[ws->primary]->up) {
+        simnode_crash(w->nodes[ws->primary]);
+        faults_later(w, UNDO_NODE_DOWN, ws->primary, 15000);
+    } else {
+        faults_lose_primary_site(w);
+    }
+    for (unsigned tries = 0; tries < 12 && !ws->removed && world_service(ws)->present; tries++) {
+        command_clear(w->scratch, COMMAND_SERVICE_REMOVE);
+        removal->replaces = world_service(ws)->config_version;
+        text_set(removal->name, sizeof removal->name, "%s", world_service(ws)->config.name);
+        (void)world_operator(w);
+        world_run(w, 500 * SIM_US_PER_MS);
+    }
+    if (sim_chance(w->sim, 500000))
+        w->options.replication = (enum replication)sim_random(w->sim, REPLICATION_COUNT);
+    configure(ws);
+    world_run(w, sim_between(w->sim, 1, 3000) * SIM_US_PER_MS);
+    people_set(ws, SERVICE_ARM);
+    people_set(ws, SERVICE_RESUME);
 }
 
 static const struct member *without_vote(const struct state *s)
@@ -227,6 +259,8 @@ void people_undo_edits(struct world_service *ws)
     const struct operation *op = &world_service(ws)->operation;
     const struct member *m = without_vote(world_state(ws->world));
 
+    if (ws->removed)
+        configure(ws);
     if (!world_service(ws)->present) /* all nodes have just started, and none has applied its log yet */
         return;
     if (m != NULL)

@@ -27,7 +27,7 @@ int64_t simnode_wall_ms(const struct simnode *n)
 
 struct server *simnode_server(const struct simnode *n, service_id service)
 {
-    return n->has_servers ? &n->world->services[service].servers[n->site] : NULL;
+    return n->has_servers ? &world_service_at(n->world, service)->servers[n->site] : NULL;
 }
 
 bool simnode_leads(const struct simnode *n)

@@ -279,7 +279,8 @@ static bool guarded(void *ctx, service_id service)
 {
     const struct simnode *n = ctx;
 
-    return n->has_servers && service < n->world->service_count;
+    (void)service;
+    return n->has_servers;
 }
 
 static bool glass_found(void *ctx, service_id service)

@@ -349,7 +349,7 @@ static void send_effect(struct simnode *n, const struct effect *e)
     struct server *s = simnode_server(n, e->service);
 
     if (is_dns(e))
-        (void)net_send(&w->net, n->host, WORLD_DNS_HOST, NULL, on_dns, &w->services[e->service], e, sizeof(*e));
+        (void)net_send(&w->net, n->host, WORLD_DNS_HOST, NULL, on_dns, world_service_at(w, e->service), e, sizeof(*e));
     else if (s->running)
         (void)net_send(&w->net, n->host, s->host, &s->process, on_effect, s, e, sizeof(*e));
 }
@@ -376,7 +376,7 @@ static void on_effect_due(void *ctx)
         } else if (!is_dns(&d->effect) && !s->running) {
             slot_end(n, slot, false, "no server runs here");
         } else {
-            world_on_effect(&n->world->services[a->service], n, a->name);
+            world_on_effect(world_service_at(n->world, a->service), n, a->name);
             slot->asked = is_dns(&d->effect) || a->in_order ? 0 : s->guard.instance; /* its end is what is awaited */
             send_effect(n, &d->effect);
         }
@@ -413,7 +413,7 @@ static void switch_off(struct simnode *n, struct effect_slot *slot)
 {
     struct attempt *a = slot->attempt;
     struct world *w = n->world;
-    struct server *old = &w->services[a->service].servers[a->site];
+    struct server *old = &world_service_at(w, a->service)->servers[a->site];
     bool misses = w->options.ladder && sim_chance(w->sim, 300000);
 
     if (old->running && !misses)
@@ -445,7 +445,7 @@ void simnode_begin(void *ctx, struct attempt *a)
     a->self = slot;
     e = effect_of(n, a, index);
     if (a->step == STEP_FENCE || a->step == STEP_SWITCH_OFF || a->step == STEP_WATCHDOG) /* these may act at once */
-        world_on_effect(&n->world->services[a->service], n, a->name);
+        world_on_effect(world_service_at(n->world, a->service), n, a->name);
     if (a->stops && server->running && !elsewhere)
         server_kill(server);
     if (server == NULL || sim_chance(s, n->world->options.step_fails_ppm)) {

@@ -184,7 +184,7 @@ static void look_begin(struct watch *watch, const struct service *svc)
 {
     struct simnode *n = watch->node;
     struct world *w = n->world;
-    struct server *s = w->services[watch->service].servers[watch->sight.site].at_address;
+    struct server *s = world_service_at(w, watch->service)->servers[watch->sight.site].at_address;
     struct look_slot *slot = &watch->slots[watch->next_number % LOOKS_IN_FLIGHT];
     struct look_request q = { .node = n->number,
                               .node_life = n->process.life,
@@ -238,10 +238,11 @@ void simnode_watch_start(struct simnode *n)
 {
     struct world *w = n->world;
     int64_t interval_us = (int64_t)w->options.timing.probe_interval_ms * SIM_US_PER_MS;
+    unsigned count = w->service_count + (w->options.removals ? WORLD_REMOVALS_MAX : 0);
 
-    n->watches = raft_calloc((size_t)w->service_count * w->server_count, sizeof(struct watch));
-    n->shared = raft_calloc(w->service_count, sizeof(struct sight_shared));
-    for (unsigned i = 0; i < w->service_count; i++) {
+    n->watches = raft_calloc((size_t)count * w->server_count, sizeof(struct watch));
+    n->shared = raft_calloc(count, sizeof(struct sight_shared));
+    for (unsigned i = 0; i < count; i++) {
         sight_shared_init(&n->shared[i], SITE_NONE);
         for (unsigned j = 0; j < w->server_count; j++) {
             struct watch *watch = watch_of(n, (service_id)i, (site_id)j);

@@ -54,6 +54,7 @@ static void create_service(struct world *w, unsigned number)
 
     ws->world = w;
     ws->number = (service_id)number;
+    ws->home = world_first_primary(w, number);
     ws->primary = SITE_NONE;
     ws->dns.site = SITE_NONE;
     for (unsigned i = 0; i < w->server_count; i++) {
@@ -205,6 +206,11 @@ const struct service *world_service(const struct world_service *ws)
     return &world_state(ws->world)->services[ws->number];
 }
 
+struct world_service *world_service_at(struct world *w, service_id number)
+{
+    return &w->services[number < w->service_count ? number : w->service_count - 1];
+}
+
 struct server *world_server(struct world_service *ws, site_id site)
 {
     return site < ws->world->server_count ? &ws->servers[site] : NULL;
@@ -332,7 +338,7 @@ static void fill_config(struct world *w, unsigned service, struct service_config
     c->mode = w->options.mode;
     c->replication = w->options.replication;
     c->tier = 1 + service % 3;
-    c->primary = world_first_primary(w, service);
+    c->primary = w->services[service].home;
     c->accept_vm_pause = !w->options.switch_off;
     c->max_lag_bytes = w->options.max_lag_bytes;
     c->max_lag_ms = w->options.max_lag_ms;

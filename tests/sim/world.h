@@ -10,6 +10,7 @@
 #include "tests/sim/sim.h"
 
 #define WORLD_INDEX_MAX 200000 /* log entries of one run */
+#define WORLD_REMOVALS_MAX 3   /* of one run */
 #define WORLD_DATA_SITES_MAX 4
 #define WORLD_TIMELINES_MAX 400 /* of one service in one run */
 #define WORLD_DNS_HOST (NET_HOSTS_MAX - 1)
@@ -39,6 +40,7 @@ struct world_options {
     bool ladder;               /* nodes know their machines, so that "off" is a proof; and they have watchdogs */
     bool switch_off;           /* a failover waits until the machine of the old primary is off */
     bool votes_change;         /* people take and give votes; then no node is lost for good */
+    bool removals;             /* people remove the last service and add it again; then no node is lost for good */
     bool one_system;           /* all services have the same system identifier, as servers from one image do */
     uint16_t first_port;       /* of the servers of site 0, as the configuration names it */
     bool leaders_only;         /* the only faults change the leader: no service may move */
@@ -58,13 +60,15 @@ struct timeline {
     uint64_t begin_lsn;
 };
 
-/* One service: its servers, its DNS record, and what the log says of it, taken from the first node that applies each entry. It has the same number here as in the
- * replicated state. */
+/* One service: its servers, its DNS record, and what the log says of it, taken from the first node that applies each entry. */
 #define WORLD_SERVICES_MAX 50
 
 struct world_service {
     struct world *world;
-    service_id number;
+    service_id number; /* in the replicated state */
+    site_id home;      /* `primary` in the services file */
+    bool removed;      /* and it has had no lease since */
+    unsigned removed_count;
     struct server servers[WORLD_DATA_SITES_MAX];
     struct dns_register dns;
     struct timeline timelines[WORLD_TIMELINES_MAX]; /* by number; the first is 1 */
@@ -144,6 +148,8 @@ bool world_configure(struct world *w);
 const struct state *world_state(const struct world *w);
 /* The service in that state. */
 const struct service *world_service(const struct world_service *ws);
+/* The service with this number in the state. The last one may get a higher number when it is added again. */
+struct world_service *world_service_at(struct world *w, service_id number);
 /* The primaries are spread over the data sites. */
 site_id world_first_primary(const struct world *w, unsigned service);
 /* NULL: no server there. */

@@ -28,7 +28,7 @@ static uint64_t digest_of(const struct state *s, const uint8_t *outcome, size_t 
 /* Before the first grant the configured primary's guard is open, because nothing is enforced yet. */
 static site_id rightful(const struct world_service *ws)
 {
-    return ws->primary == SITE_NONE ? world_first_primary(ws->world, ws->number) : ws->primary;
+    return ws->primary == SITE_NONE ? ws->home : ws->primary;
 }
 
 /* What a person has overridden is theirs to answer for. */
@@ -251,6 +251,7 @@ static void on_new_epoch(struct world_service *ws, const struct service *svc, ui
         if (((svc->operation.overrides >> GATE_GAP) & 1u) != 0)
             ws->told.lsn = 0; /* a person gave up what the new primary lacks */
     }
+    ws->removed = false;
     ws->glass_grants++;
     if (ws->primary != svc->primary)
         ws->primary_since_us = ws->world->sim->now_us;
@@ -307,7 +308,7 @@ static void follow_service(struct world_service *ws, const struct state *s, uint
     const struct service *svc = &s->services[ws->number];
     bool proven = false;
 
-    if (svc->lease.epoch < ws->epoch)
+    if (svc->lease.epoch < ws->epoch && !(ws->removed && svc->lease.epoch == 0))
         sim_fail(ws->world->sim, "the epoch of service %u goes back from %" PRIu64 " to %" PRIu64, ws->number,
                  ws->epoch, svc->lease.epoch);
     if (svc->lease.epoch > ws->epoch)
@@ -334,13 +335,13 @@ static void follow_service(struct world_service *ws, const struct state *s, uint
 static struct world_service *service_of(struct world *w, const struct state *s, const struct command *c)
 {
     if (c->kind == COMMAND_LEASE_EXPIRED)
-        return &w->services[c->lease_expired.service];
+        return world_service_at(w, c->lease_expired.service);
     if (c->kind == COMMAND_SIGHTING)
-        return &w->services[c->sighting.service];
+        return world_service_at(w, c->sighting.service);
     if (c->kind != COMMAND_STEP_RESULT && c->kind != COMMAND_OPERATOR_CERTIFICATE)
         return NULL;
     for (unsigned i = 0; i < w->service_count; i++) /* the operation's number stands first in both */
-        if (s->services[i].operation.id == c->step_result.operation)
+        if (s->services[w->services[i].number].operation.id == c->step_result.operation)
             return &w->services[i];
     return NULL;
 }
@@ -378,6 +379,22 @@ void world_on_opened(const struct server *s, instance_id instance, int64_t t0_us
                  (t0_us - s->renewed_us) / SIM_US_PER_MS, s->service->number);
 }
 
+/* The log forgets a removed service. The checks go on with its primary, its epoch and the writes that it owes. */
+static void follow_removal(struct world *w, const struct state *s, const struct command *c)
+{
+    struct world_service *ws = &w->services[w->service_count - 1];
+
+    if (c->kind == COMMAND_SERVICE_REMOVE) {
+        sim_note(w->sim, "service %u is removed", ws->number);
+        ws->removed = true;
+        ws->removed_count++;
+        ws->home = ws->primary;
+        ws->told.lsn = 0;
+    } else if (ws->removed && s->service_end >= w->service_count) {
+        ws->number = (service_id)(s->service_end - 1);
+    }
+}
+
 /* The first to apply an entry tells what the log has decided. */
 static void on_new_entry(struct world *w, const struct simnode *n, uint64_t index, const struct command *c,
                          bool accepted)
@@ -387,16 +404,18 @@ static void on_new_entry(struct world *w, const struct simnode *n, uint64_t inde
     w->applied_index = index;
     w->entry_count++;
     if (c->kind == COMMAND_GRANT && accepted && lease_live(&n->node.state->services[c->grant.service].lease))
-        on_told(&w->services[c->grant.service], n->node.state, &c->grant.enforcement.holding);
+        on_told(world_service_at(w, c->grant.service), n->node.state, &c->grant.enforcement.holding);
     if (c->kind == COMMAND_RENEW && accepted) {
-        on_told(&w->services[c->renew.service], n->node.state, &c->renew.enforcement.holding);
-        on_renewed(&w->services[c->renew.service], c->renew.enforcement.instance);
+        on_told(world_service_at(w, c->renew.service), n->node.state, &c->renew.enforcement.holding);
+        on_renewed(world_service_at(w, c->renew.service), c->renew.enforcement.instance);
     }
     if (c->kind == COMMAND_SIGHTING && accepted &&
         certificate_expiry_is_proof(&n->node.state->services[c->sighting.service].lease) &&
-        !glass_may_explain(&w->services[c->sighting.service]))
+        !glass_may_explain(world_service_at(w, c->sighting.service)))
         sim_fail(w->sim, "node %" PRIu64 " has written at site %u after its lease had expired", c->sighting.node,
                  c->sighting.site);
+    if (accepted)
+        follow_removal(w, n->node.state, c);
     about = accepted ? service_of(w, n->node.state, c) : NULL;
     if (about != NULL)
         follow_ends(about, &n->node.state->services[about->number], c);
