@@ -349,6 +349,10 @@ static void draw(struct world *w, const struct faults_options *o)
         people_remove_and_add(w);
         return;
     }
+    if (w->options.guests && sim_chance(w->sim, 500000)) {
+        faults_freeze_for_long(w);
+        return;
+    }
     if (o->busy && sim_chance(w->sim, 600000)) {
         people_work(w);
         return;

@@ -49,6 +49,7 @@ void faults_freeze(struct world *w, unsigned host);
 /* The node's host is cut off. Half of the time the node is also frozen for so long with its clock, and wakes believing that it has just heard the leader. */
 void faults_cut_off_unnoticed(struct simnode *n, int64_t frozen_us);
 void faults_freeze_the_last_lease(struct world *w);
+void faults_freeze_for_long(struct world *w);
 void faults_cut_two_sites(struct world *w);
 
 /* people.c: commands at bad moments */

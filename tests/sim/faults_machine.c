@@ -191,6 +191,66 @@ void faults_freeze_the_last_lease(struct world *w)
     faults_later(w, UNDO_NET, 0, 8000);
 }
 
+static bool all_wait_for_partners(const struct world *w, site_id site)
+{
+    for (const struct world_service *ws = w->services; ws < w->services + w->service_count; ws++)
+        if (ws->primary == site &&
+            !(ws->in_sync && !world_service(ws)->config.accept_vm_pause && ws->servers[site].partner.required))
+            return false;
+    return true;
+}
+
+static void hold_clocks(struct world *w, site_id site, int64_t span_us)
+{
+    for (unsigned i = 0; i < w->options.node_count; i++)
+        if (w->nodes[i]->site == site && w->nodes[i]->process.paused)
+            w->nodes[i]->clock.offset_us -= span_us;
+    for (unsigned i = 0; i < w->service_count; i++) {
+        struct server *s = &w->services[i].servers[site];
+
+        if (s->process.paused) {
+            s->clock.offset_us -= span_us;
+            if (s->guard.epoch > s->service->frozen_epoch)
+                s->service->frozen_epoch = s->guard.epoch;
+        }
+    }
+}
+
+static void stall_a_standby(struct world *w, site_id primary)
+{
+    struct server *s = &faults_service(w)->servers[(primary + 1u) % w->server_count];
+
+    if (!s->running || s->process.paused)
+        return;
+    sim_note(w->sim, "server %u of service %u is paused", s->site, s->service->number);
+    server_pause(s);
+    faults_later(w, UNDO_SERVER_PAUSE, faults_server_number(s), 8000);
+}
+
+/* A synchronous service needs no clock for its proof. So its primary may wake at any point of the failover, with a guard that is still open. */
+void faults_freeze_for_long(struct world *w)
+{
+    site_id site = faults_primary_site(w);
+
+    if (stands_still(w, site) || !all_wait_for_partners(w, site))
+        return;
+    sim_note(w->sim, "site %u is frozen, with its clocks", site);
+    site_pause(w, site, true);
+    if (sim_chance(w->sim, 300000))
+        faults_cut_two_sites(w);
+    if (sim_chance(w->sim, 400000)) /* or most failovers are over before the lease is */
+        stall_a_standby(w, site);
+    for (int64_t left = sim_between(w->sim, 1, 800); left > 0; left--) {
+        world_run(w, 10 * SIM_US_PER_MS);
+        hold_clocks(w, site, 9990); /* a slow clock must not go back */
+    }
+    site_pause(w, site, false);
+    if (sim_chance(w->sim, 500000)) {
+        world_run(w, sim_between(w->sim, 0, 1000) * SIM_US_PER_MS);
+        faults_lose_primary_site(w);
+    }
+}
+
 void faults_lag(struct world *w)
 {
     struct world_service *ws = faults_service(w);

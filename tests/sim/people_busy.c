@@ -34,8 +34,11 @@ static void change_mode(struct world_service *ws)
 static void change_replication(struct world_service *ws)
 {
     enum replication next = (enum replication)sim_random(ws->world->sim, REPLICATION_COUNT);
+    struct service_config *config = edit(ws);
 
-    edit(ws)->replication = next;
+    config->replication = next;
+    if (next == REPLICATION_ASYNC)
+        config->accept_vm_pause = !ws->world->options.switch_off;
     sim_note(ws->world->sim, "service %u: replication %d", ws->number, (int)next);
     (void)world_operator(ws->world);
 }

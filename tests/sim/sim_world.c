@@ -121,6 +121,7 @@ static bool run_seed(const struct run_options *run, uint64_t seed, struct totals
     options.one_system = seed % 3 == 1;
     options.votes_change = seed % 11 == 0;
     options.removals = seed % 13 == 4;
+    options.guests = seed % 13 > 9 && options.replication != REPLICATION_ASYNC;
     w = world_create(s, &options);
     world_boot(w);
     if (!s->failed)

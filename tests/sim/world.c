@@ -339,7 +339,7 @@ static void fill_config(struct world *w, unsigned service, struct service_config
     c->replication = w->options.replication;
     c->tier = 1 + service % 3;
     c->primary = w->services[service].home;
-    c->accept_vm_pause = !w->options.switch_off;
+    c->accept_vm_pause = !w->options.switch_off && (!w->options.guests || c->replication == REPLICATION_ASYNC);
     c->max_lag_bytes = w->options.max_lag_bytes;
     c->max_lag_ms = w->options.max_lag_ms;
     c->timing = w->options.timing;

@@ -41,6 +41,7 @@ struct world_options {
     bool switch_off;           /* a failover waits until the machine of the old primary is off */
     bool votes_change;         /* people take and give votes; then no node is lost for good */
     bool removals;             /* people remove the last service and add it again; then no node is lost for good */
+    bool guests;               /* no accept_vm_pause: a synchronous primary may freeze with its clock for many leases */
     bool one_system;           /* all services have the same system identifier, as servers from one image do */
     uint16_t first_port;       /* of the servers of site 0, as the configuration names it */
     bool leaders_only;         /* the only faults change the leader: no service may move */
@@ -82,7 +83,9 @@ struct world_service {
     uint64_t promoted_count;
     epoch_t expired_epoch; /* the last epoch that expired under an enforcing guard; a sighting clears it */
     epoch_t ended_epoch;   /* the last epoch that was fenced, or that a person vouched for */
-    struct holding told;   /* the furthest position that a primary has reported to the log */
+    epoch_t
+        frozen_epoch; /* the last epoch whose guard may outlast its lease: it then passes canaries, which need no partner */
+    struct holding told; /* the furthest position that a primary has reported to the log */
     struct wal
         owed; /* the primary's last acknowledged write. It outlives that server's disk, and a move that may lose nothing. Lsn 0: none */
     bool glass_broken;     /* break-glass was used since the last promotion */

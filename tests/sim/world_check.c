@@ -410,6 +410,7 @@ static void on_new_entry(struct world *w, const struct simnode *n, uint64_t inde
         on_renewed(world_service_at(w, c->renew.service), c->renew.enforcement.instance);
     }
     if (c->kind == COMMAND_SIGHTING && accepted &&
+        c->sighting.epoch != world_service_at(w, c->sighting.service)->frozen_epoch &&
         certificate_expiry_is_proof(&n->node.state->services[c->sighting.service].lease) &&
         !glass_may_explain(world_service_at(w, c->sighting.service)))
         sim_fail(w->sim, "node %" PRIu64 " has written at site %u after its lease had expired", c->sighting.node,
