@@ -262,8 +262,11 @@ void people_undo_edits(struct world_service *ws)
     const struct operation *op = &world_service(ws)->operation;
     const struct member *m = without_vote(world_state(ws->world));
 
-    if (ws->removed)
+    if (ws->removed) {
+        if (ws->world->options.profile == PROFILE_REGION) /* it refuses the short ttls that people try */
+            ws->world->options.timing.ttl_ms = timing_of(PROFILE_REGION).ttl_ms;
         configure(ws);
+    }
     if (!world_service(ws)->present) /* all nodes have just started, and none has applied its log yet */
         return;
     if (m != NULL)
