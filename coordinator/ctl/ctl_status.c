@@ -258,6 +258,11 @@ static int print_status(const struct ctl *ctl, const struct json_t *status, cons
     print_head(ctl, status);
     if (json_item_count(services) == 0 && led)
         ctl_print(ctl, "\nno service is configured\n  way out: coordctl apply -f services.yaml\n");
+    else if (json_item_count(services) == 0)
+        ctl_print(
+            ctl,
+            "\nthis node knows no service until it hears a leader, so it opens no PostgreSQL for writes\n  way out: if "
+            "no majority can be started, and no other site is the primary: docs/lease_guard.md, Breaking the glass\n");
     for (int pass = 0; pass < 2; pass++) /* a screen may end before the list does */
         for (size_t i = 0; i < json_item_count(services); i++) {
             const struct json_t *service = json_item(services, i);
