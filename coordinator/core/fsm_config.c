@@ -408,11 +408,13 @@ void fsm_service_put(struct state *s, const struct command *c, struct outcome *o
 void fsm_service_remove(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_service_remove *in = &c->service_remove;
+    service_id service = state_service(s, in->name);
 
     if (!is_as_seen(s, in->name, in->replaces, o) || !fsm_config_allowed(s, in->name, NULL, o))
         return;
-    tell_of_forgotten_clone(s, state_service(s, in->name), NULL);
-    s->services[state_service(s, in->name)] = (struct service){ 0 };
+    tell_of_forgotten_clone(s, service, NULL);
+    mark_leave_abandoned(&s->services[service].mark, &s->abandoned);
+    s->services[service] = (struct service){ 0 };
     while (s->service_end > 0 && !s->services[s->service_end - 1].present)
         s->service_end--;
     o->value = ++s->config_version;

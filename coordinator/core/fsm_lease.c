@@ -429,6 +429,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     op->certificate = kind;
     for (unsigned i = 0; i < op->run_count; i++)
         mark_seen(&svc->mark, op->runs[i].position.timeline);
+    mark_see_abandoned(&svc->mark, &s->abandoned);
     target = &operation_candidate(op, in->site)->position;
     mark_promoted(&svc->mark, target->timeline, target->guard_lsn != 0 ? target->guard_lsn : target->replayed_lsn);
     op->promoted_ms = s->now_ms;

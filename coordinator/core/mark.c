@@ -63,3 +63,22 @@ void mark_promoted(struct mark *mark, uint32_t timeline, uint64_t replayed_lsn)
                            .target_lsn = replayed_lsn,
                            .newest_timeline = greater(mark->newest_timeline, timeline) + 1 };
 }
+
+void mark_leave_abandoned(const struct mark *mark, struct abandoned *kept)
+{
+    if (mark->newest_timeline <= mark->timeline)
+        return;
+    for (unsigned i = ABANDONED_MAX - 1; i > 0; i--) {
+        kept->system[i] = kept->system[i - 1];
+        kept->newest_timeline[i] = kept->newest_timeline[i - 1];
+    }
+    kept->system[0] = mark->system;
+    kept->newest_timeline[0] = mark->newest_timeline;
+}
+
+void mark_see_abandoned(struct mark *mark, const struct abandoned *kept)
+{
+    for (unsigned i = 0; i < ABANDONED_MAX; i++)
+        if (kept->system[i] == mark->system)
+            mark_seen(mark, kept->newest_timeline[i]);
+}

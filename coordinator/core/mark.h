@@ -39,4 +39,17 @@ void mark_seen(struct mark *mark, uint32_t timeline);
 /* A standby on `timeline`, which has replayed up to `replayed_lsn`, is promoted. What it lacks is given up, and newest_timeline becomes the number of its new timeline. */
 void mark_promoted(struct mark *mark, uint32_t timeline, uint64_t replayed_lsn);
 
+#define ABANDONED_MAX 8
+
+/* The timelines that the last removed services had given up. Such a service may be added again, and must not reuse the numbers. */
+struct abandoned {
+    uint64_t system[ABANDONED_MAX];
+    uint32_t newest_timeline[ABANDONED_MAX];
+};
+
+/* Call when the service is removed. */
+void mark_leave_abandoned(const struct mark *mark, struct abandoned *kept);
+/* Call before mark_promoted(). */
+void mark_see_abandoned(struct mark *mark, const struct abandoned *kept);
+
 #endif

@@ -58,6 +58,7 @@ static void note(struct state *s, service_id service, site_id site, uint32_t tim
     view->rival = true;
     if (!view->stands_in && stands_in(s, svc, timeline)) {
         view->stands_in = true;
+        mark_seen(&svc->mark, timeline);
         event_add(s, FACT_STAND_IN, service, site, 0, "%s", state_site_name(s, svc->primary));
     }
 }

@@ -355,6 +355,10 @@ static void visit_state(struct codec *c, struct state *s)
     codec_u32(c, &s->drift_ppm);
     codec_u64(c, &s->epoch_counter);
     codec_u64(c, &s->config_version);
+    for (unsigned i = 0; i < ABANDONED_MAX; i++) {
+        codec_u64(c, &s->abandoned.system[i]);
+        codec_u32(c, &s->abandoned.newest_timeline[i]);
+    }
     codec_members(c, s->members, true);
     codec_sites(c, s->sites);
     visit_services(c, s);

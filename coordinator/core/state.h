@@ -139,6 +139,7 @@ struct state {
     uint32_t drift_ppm;
     epoch_t epoch_counter;   /* the one counter of every grant of every service */
     uint64_t config_version; /* rises with each change of a service's configuration */
+    struct abandoned abandoned;
     struct member members[NODES_MAX];
     struct site sites[SITES_MAX];
     struct service services[SERVICES_MAX];

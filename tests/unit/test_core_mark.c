@@ -132,6 +132,21 @@ TEST_ON(each_promotion_gets_a_timeline_of_its_own, struct core *k)
     assert_int_equal(core_app(k)->mark.newest_timeline, 6);
 }
 
+TEST_ON(a_service_that_is_added_again_reuses_no_timeline_that_it_gave_up, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    mark_seen(&core_app(k)->mark, 4);
+    assert_accepted(core_expire(k) && core_pause_and_remove(k), k);
+    k->state.events = (struct event_ring){ 0 }; /* so that it gets its old number */
+    assert_accepted(core_configure(k, &config), k);
+    mark_leave_abandoned(&(struct mark){ .system = 8, .timeline = 1, .newest_timeline = 9 }, &k->state.abandoned);
+    core_primary(k);
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B), k);
+    assert_int_equal(core_app(k)->mark.newest_timeline, 5);
+}
+
 /* Its guard would be open when it leaves recovery. */
 TEST_ON(a_server_that_recovers_gets_the_lease_when_it_has_replayed_everything, struct core *k)
 {

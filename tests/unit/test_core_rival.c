@@ -133,6 +133,7 @@ TEST_ON(the_primary_gets_no_lease_beside_a_stand_in_until_a_person_pauses, struc
 {
     b_stands_in(k);
     assert_true(core_event_says(k, EVENT_ALARM, "site-a gets no lease"));
+    assert_int_equal(core_app(k)->mark.newest_timeline, 2);
     assert_refused(core_renew(k, true), k);
     assert_refused(core_set(k, SERVICE_PAUSE), k);
     glass_is_seen(k, 0);
