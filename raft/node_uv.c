@@ -193,7 +193,8 @@ static void on_refused(void *ctx, node_id from, const char *reason)
     if (refusals_note(&n->refusals, clock_now_us(), peer, reason, &count))
         log_event(LOG_LEVEL_ERROR, "raft_message_refused", "node=%" PRIu64 " reason=%s count=%" PRIu64 " fix=%s", from,
                   reason, count,
-                  "coordd never sends such a message, so that node's key may be stolen: lock the node out with "
+                  "coordd never sends such a message, so that node's key may be stolen, or a data directory was "
+                  "restored (docs/disk.md): lock the node out with "
                   "coordctl members remove");
 }
 
