@@ -221,7 +221,10 @@ class PostgresSite:
     def starts_as_standby(self) -> bool:
         """True if the server would start as a standby. The standby.signal that seals a primary does not count."""
         signal_file = self.data_dir / "standby.signal"
-        return signal_file.exists() and signal_file.stat().st_mtime != SEAL_TIME
+        try:
+            return signal_file.stat().st_mtime != SEAL_TIME
+        except FileNotFoundError:
+            return False
 
     def pids(self) -> list[int]:
         return self.processes.tree(self.child.pid) if self.child is not None and self.child.alive() else []

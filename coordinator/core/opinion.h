@@ -69,7 +69,7 @@ struct opinion {
     bool streaming;         /* its WAL receiver is connected, and something arrived lately */
     enum canary canary;     /* a refusal is no evidence of a failure, but people are told of it (core/outage) */
     enum obstacle obstacle; /* only the node beside the server knows it */
-    /* The last read found it out of recovery on this timeline, under broken glass, without lease_guard, or promoted with no node beside it; else 0. */
+    /* The last read found it out of recovery on this timeline, under broken glass or without lease_guard; else 0. */
     uint32_t glass_timeline;
     uint32_t later_timeline; /* by the node beside the server: its timeline, if that is later than the mark's; else 0 */
 };

@@ -196,13 +196,6 @@ bool sight_is_another(const struct service *svc, const struct probe_result *read
     return read->outcome == PROBE_OK && svc->mark.system != 0 && system != 0 && system != svc->mark.system;
 }
 
-/* A forced recovery may have forgotten a promotion, and has removed the node that could say whether that server's guard is closed. */
-static bool counts_as_open(const struct sight *s, const struct service *svc, const struct postgres_view *view)
-{
-    return view->unguarded ||
-           (s->site != svc->primary && svc->views[s->site].executor == 0 && mark_branched(&svc->mark, view->timeline));
-}
-
 bool sight_take(struct sight *s, const struct service *svc, const struct look_begun *begun,
                 const struct probe_result *result, int64_t wall_ms)
 {
@@ -223,8 +216,7 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
     if (look == LOOK_READ_PERSISTENT && s->site == s->shared->primary)
         s->shared->primary_read = s->read;
     if (look == LOOK_READ_PERSISTENT) {
-        s->observer.glass_timeline =
-            ok && !sight_is_another(svc, result) && counts_as_open(s, svc, view) ? view->timeline : 0;
+        s->observer.glass_timeline = ok && !sight_is_another(svc, result) ? view->glass_timeline : 0;
         note_missed_standby(s, s->read && view->misses_standby && !partner_is_awaited(svc));
     }
     if (s->another) {

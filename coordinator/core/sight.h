@@ -32,9 +32,8 @@ struct postgres_view {
     bool misses_standby;           /* commits wait for synchronous_standby_names, and none of those is connected */
     int64_t canary_own_written_ms; /* when this node wrote its row, by its own wall clock: gives the lag. 0: no row */
     uint64_t system_identifier;
-    instance_id instance; /* as the server's lease_guard shows it; 0: it has none */
-    uint32_t timeline;    /* 0 in recovery */
-    bool unguarded;       /* its glass is broken, or it has no lease_guard */
+    instance_id instance;    /* as the server's lease_guard shows it; 0: it has none */
+    uint32_t glass_timeline; /* as in struct opinion */
     struct postgres_setup setup;
 
     /* Of any look: */

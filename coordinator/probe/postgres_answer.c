@@ -24,8 +24,8 @@
     " CASE WHEN current_setting('recovery_min_apply_delay') = '0' THEN pg_last_wal_replay_lsn() END - '0/0'::pg_lsn,"  \
     " CASE WHEN pg_has_role('pg_read_all_settings', 'usage') THEN current_setting('shared_preload_libraries') END,"    \
     " current_setting('archive_mode') <> 'off',"                                                                       \
-    " current_setting('lease_guard.glass', true),"                                                                     \
-    " CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END,"                      \
+    " CASE WHEN current_setting('lease_guard.glass', true) IS DISTINCT FROM 'whole' AND NOT pg_is_in_recovery()"       \
+    "  THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END,"                                                       \
     " CASE WHEN current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery()"                        \
     "  AND current_setting('synchronous_commit') NOT IN ('off', 'local')"                                              \
     "  THEN NOT EXISTS (SELECT FROM pg_stat_get_wal_senders() WHERE sync_priority IS DISTINCT FROM 0) END,"            \
@@ -51,8 +51,7 @@ enum column {
     REPLAYED,
     LIBRARIES,
     ARCHIVES,
-    GLASS,
-    TIMELINE,
+    GLASS_TIMELINE,
     STANDBY_MISSED,
     STREAMED,
     HELD,
@@ -87,8 +86,7 @@ bool postgres_answer_read(const struct pg_result *row, struct postgres_view *vie
     /* Sent as a signed number: its top bit is set from 2038 on. */
     view->system_identifier = (uint64_t)strtoll(cell(row, SYSTEM_IDENTIFIER), NULL, 10);
     view->instance = strtoull(cell(row, INSTANCE), NULL, 16);
-    view->timeline = (uint32_t)strtoul(cell(row, TIMELINE), NULL, 16);
-    view->unguarded = strcmp(cell(row, GLASS), "whole") != 0;
+    view->glass_timeline = (uint32_t)strtoul(cell(row, GLASS_TIMELINE), NULL, 16);
     view->misses_standby = strcmp(cell(row, STANDBY_MISSED), "t") == 0;
     view->canary_own_written_ms = (int64_t)number(row, OWN_CANARY);
     if (!text_copy(view->setup.libraries, sizeof view->setup.libraries, cell(row, LIBRARIES)))
