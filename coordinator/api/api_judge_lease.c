@@ -10,6 +10,8 @@
 #include "core/standby.h"
 #include "core/verdict.h"
 
+#define COMPARE_SERVERS "compare all servers, as \"If the recovered log lacks a move\" in docs/members.md says"
+
 /* A removal or a recovery may have left the site without a member, and no coordd there could get the lease. */
 void api_way_to_lease(const struct state *s, site_id site, struct api_judgement *out)
 {
@@ -66,6 +68,13 @@ bool api_judge_server(const struct state *s, const struct service *svc, struct a
         return false;
     if (obstacle_is_doubt(obstacle)) {
         judge_doubt(s, svc, obstacle, out);
+        return true;
+    }
+    if (obstacle == OBSTACLE_LACKS && rival_may_be_forgotten(s, svc) &&
+        service_own_opinion(s, svc, svc->primary)->later_timeline != 0) {
+        api_say(out, API_CRITICAL, "%s: %s is on a later timeline than the recovered log knows",
+                writes_without_lease(svc), state_site_name(s, svc->primary));
+        api_way_out(out, COMPARE_SERVERS);
         return true;
     }
     api_say(out, API_CRITICAL, "%s: %s", writes_without_lease(svc),
@@ -239,14 +248,6 @@ static void judge_stand_in(const struct state *s, const struct service *svc, sit
 {
     const char *rival = state_site_name(s, site), *primary = state_site_name(s, svc->primary), *name = svc->config.name;
 
-    if (service_lease_predates_recovery(s, svc)) {
-        api_say(out, API_CRITICAL,
-                "%s was promoted and may have newer writes, but in the recovered log the primary is %s, which gets no "
-                "lease until you choose between them",
-                rival, primary);
-        api_way_out(out, "follow \"If the recovered log lacks a promotion\" in docs/members.md");
-        return;
-    }
     api_say(out, API_CRITICAL,
             "%s %s writes without a lease, but the cluster's primary is %s, which gets no lease until you choose "
             "between them",
@@ -261,6 +262,17 @@ static void judge_stand_in(const struct state *s, const struct service *svc, sit
                 name);
 }
 
+static void judge_forgotten_move(const struct state *s, const struct service *svc, site_id site,
+                                 struct api_judgement *out)
+{
+    api_say(out, API_CRITICAL,
+            "%s is no standby, so a move may be forgotten: in the recovered log the primary is %s, %s",
+            state_site_name(s, site), state_site_name(s, svc->primary),
+            rival_stand_in(svc) != SITE_NONE ? "which gets no lease until you choose a server"
+                                             : "and both may take writes");
+    api_way_out(out, COMPARE_SERVERS);
+}
+
 bool api_judge_rival(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     site_id site = rival_besides(svc, SITE_NONE);
@@ -268,6 +280,10 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
     enum verdict verdict = svc->views[svc->primary].verdict;
     bool open = rival_is_open(s, svc, site), serves = lease_live(&svc->lease) && verdict == VERDICT_UP;
 
+    if (site != SITE_NONE && (rival_may_be_forgotten(s, svc) || rival_is_orphaned(s, svc, site))) {
+        judge_forgotten_move(s, svc, site, out);
+        return true;
+    }
     if (rival_stand_in(svc) != SITE_NONE) {
         judge_stand_in(s, svc, rival_stand_in(svc), out);
         return true;

@@ -35,7 +35,8 @@ const char *first_lease_objection(const struct state *s, const struct service *s
         return enforces
                    ? "another site's server is no standby, so the primary would get no lease and refuse writes: see "
                      "coordctl status"
-                   : "another site's server is no standby, so that would open a second primary: see coordctl status";
+                   : "another site's server was no standby when last seen, so that may open a second primary: see "
+                     "coordctl status";
     /* A new service may be armed before its nodes have spoken. `coordctl arm` warns of that. */
     if (enforces && svc->armed && first_lease_awaited(s, svc, config) != SITE_NONE)
         return "a site is not yet seen to be a standby, so the primary would get no lease and refuse writes: see "

@@ -27,7 +27,7 @@ static const char *server_refused(const struct service *svc, const struct enforc
     enum obstacle obstacle = mark_objection(&svc->mark, &report->holding, report->instance);
 
     if (rival_stand_in(svc) != SITE_NONE)
-        return "a standby was promoted while this server was away: see coordctl status";
+        return "another server may have been promoted while this server was away: see coordctl status";
     return service_enforced(svc) && obstacle != OBSTACLE_NONE ? obstacle_why(obstacle) : NULL;
 }
 

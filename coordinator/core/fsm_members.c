@@ -218,6 +218,15 @@ static void void_rights(struct state *s)
 /* The lost part of the log may have given ids, whose certificates must fit no later member. */
 #define FORGOTTEN_IDS 100u
 
+/* Only what the survivor sees from now on may make a server a stand-in (core/rival.h). */
+static void forget_old_primaries(struct state *s, unsigned slot)
+{
+    for (struct service *svc = s->services; svc < s->services + s->service_end; svc++)
+        for (site_id site = 0; site < SITES_MAX; site++)
+            if (site != svc->primary && svc->views[site].opinions[slot].role == ROLE_PRIMARY)
+                svc->views[site].opinions[slot].role = ROLE_UNKNOWN;
+}
+
 void fsm_recover(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_recover *in = &c->recover;
@@ -242,5 +251,6 @@ void fsm_recover(struct state *s, const struct command *c, struct outcome *o)
     s->generation = in->generation;
     s->generation_index = s->applied_index;
     void_rights(s);
+    forget_old_primaries(s, (unsigned)kept);
     o->value = s->generation;
 }

@@ -30,6 +30,11 @@ bool opinion_fails(const struct opinion *o)
     return o->word == OPINION_FAILED || o->word == OPINION_GRAY;
 }
 
+bool opinion_runs_as_primary(const struct opinion *o)
+{
+    return o->role == ROLE_PRIMARY && !evidence_has(o->kinds_failed, KIND_DATABASE);
+}
+
 bool opinion_shut_out(const struct opinion *o)
 {
     return o->word != OPINION_GRAY && evidence_has(o->kinds_failed, KIND_DATABASE);

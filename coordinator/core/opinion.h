@@ -76,6 +76,8 @@ struct opinion {
 
 bool opinion_equal(const struct opinion *a, const struct opinion *b);
 bool opinion_fails(const struct opinion *o); /* failed or gray */
+/* The server answers, and is out of recovery. Its guard may be closed. */
+bool opinion_runs_as_primary(const struct opinion *o);
 /* The node gets no answer on a new connection, whatever its open sessions do. */
 bool opinion_shut_out(const struct opinion *o);
 

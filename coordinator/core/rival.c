@@ -28,13 +28,31 @@ static uint32_t glass_timeline(const struct state *s, const struct site_view *vi
     return 0;
 }
 
+static bool runs_as_primary(const struct state *s, const struct site_view *view)
+{
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        if (s->members[i].heard && opinion_runs_as_primary(&view->opinions[i]))
+            return true;
+    return false;
+}
+
+bool rival_may_be_forgotten(const struct state *s, const struct service *svc)
+{
+    return svc->primary != SITE_NONE && service_lease_predates_recovery(s, svc);
+}
+
+bool rival_is_orphaned(const struct state *s, const struct service *svc, site_id site)
+{
+    return s->generation_index != 0 && svc->views[site].executor == 0 && runs_as_primary(s, &svc->views[site]);
+}
+
 bool rival_is_open(const struct state *s, const struct service *svc, site_id site)
 {
     const struct opinion *own = service_own_opinion(s, svc, site);
 
     if (site >= SITES_MAX || site == svc->primary || svc->primary == SITE_NONE)
         return false;
-    return glass_timeline(s, &svc->views[site]) != 0 ||
+    return glass_timeline(s, &svc->views[site]) != 0 || rival_is_orphaned(s, svc, site) ||
            (service_site_heard(s, svc, site) && own->role == ROLE_PRIMARY && own->obstacle == OBSTACLE_OPEN);
 }
 
@@ -43,8 +61,10 @@ static bool stands_in(const struct state *s, const struct service *svc, uint32_t
 {
     bool just_back = svc->returned_ms != 0 && svc->returned_ms > s->now_ms - JUST_BACK_MS;
 
+    if (rival_may_be_forgotten(s, svc))
+        return service_enforced(svc);
     return service_enforced(svc) && mark_branched(&svc->mark, timeline) &&
-           (rival_primary_is_away(svc, s->now_ms) || just_back || service_lease_predates_recovery(s, svc));
+           (rival_primary_is_away(svc, s->now_ms) || just_back);
 }
 
 /* `timeline` is an opinion's glass_timeline. */
@@ -87,7 +107,7 @@ void rival_follow(struct state *s, service_id service)
     /* Once the primary serves again, its writes are the newer ones. A rival that is closed or lost must not prevent its failover. */
     bool serves =
         lease_live(&svc->lease) && svc->lease.renewed_index == s->applied_index && !verdict_accuses_primary(svc);
-    bool promoted = svc->mark.lsn == 0;
+    bool doubted = rival_may_be_forgotten(s, svc), promoted = svc->mark.lsn == 0 && !doubted;
 
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
@@ -97,7 +117,7 @@ void rival_follow(struct state *s, service_id service)
             view->stands_in = false;
         if (rival_is_open(s, svc, site))
             note(s, service, site, glass_timeline(s, view));
-        else if (service_lease_predates_recovery(s, svc) && rival_may_be_newer(s, svc, site))
+        else if (doubted && site != svc->primary && runs_as_primary(s, view))
             note(s, service, site, service_own_opinion(s, svc, site)->later_timeline);
         else if (serves || site == svc->primary)
             view->rival = false;

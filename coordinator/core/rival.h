@@ -1,8 +1,8 @@
 /* A rival is a server at another site than the primary's that may have taken writes without a lease: usually a standby that a person has promoted under broken
  * glass. No certificate covers it. So a move to a third site would make a second primary, or lose the rival's writes.
  *
- * A rival that was promoted under broken glass while the primary was away is a stand-in, and so is one whose promotion a forced recovery has forgotten.
- * The clients use it, so the primary must not open again by itself. */
+ * A rival that was promoted under broken glass while the primary was away is a stand-in. After a forced recovery, so is any other site's server that is out of recovery.
+ * The clients may use it, so the primary must not open again by itself. */
 #ifndef COORD_CORE_RIVAL_H
 #define COORD_CORE_RIVAL_H
 
@@ -24,7 +24,11 @@ site_id rival_besides(const struct service *svc, site_id target);
 site_id rival_open_besides(const struct state *s, const struct service *svc, site_id target);
 site_id rival_stand_in(const struct service *svc);
 site_id rival_open_stand_in(const struct state *s, const struct service *svc);
-/* A node that is heard says that the site's server takes writes without a lease. */
+/* No lease was granted since a forced recovery, which may have forgotten any move. Timelines do not tell: a person may have gone back to an old primary. */
+bool rival_may_be_forgotten(const struct state *s, const struct service *svc);
+/* After a forced recovery, the site's server is out of recovery, and has no node that would close its guard. */
+bool rival_is_orphaned(const struct state *s, const struct service *svc, site_id site);
+/* A node that is heard says that the site's server takes writes without a lease, or it is orphaned. */
 bool rival_is_open(const struct state *s, const struct service *svc, site_id site);
 /* The site's server runs as a primary on a later timeline than the mark's: a person has promoted it, or a forced recovery has forgotten a move. */
 bool rival_may_be_newer(const struct state *s, const struct service *svc, site_id site);

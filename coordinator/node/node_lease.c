@@ -94,12 +94,26 @@ static bool awaits_first_reads(const struct node *n, service_id service, int64_t
     return false;
 }
 
+static bool finds_another_primary(const struct node *n, service_id service)
+{
+    const struct service *svc = &n->state->services[service];
+
+    for (const struct site_config *at = svc->config.sites; at < svc->config.sites + svc->config.site_count; at++)
+        if (at->site != svc->primary && opinion_runs_as_primary(&n->services[service].found[at->site]))
+            return true;
+    return false;
+}
+
 /* A renewal would reach the log before the probes' report does. The log's time stands still while this node is cut off, so its own clock counts too. */
 static bool may_have_stand_in(const struct node *n, service_id service, int64_t now_us)
 {
     const struct service *svc = &n->state->services[service];
 
-    if (!svc->present || !service_enforced(svc) || svc->mark.lsn == 0)
+    if (!svc->present || !service_enforced(svc))
+        return false;
+    if (rival_may_be_forgotten(n->state, svc))
+        return awaits_first_reads(n, service, now_us) || finds_another_primary(n, service);
+    if (svc->mark.lsn == 0)
         return false;
     /* A renewal from before the cut may be committed only now, and makes both counts begin anew. */
     if (!n->holder.services[service].held_back && !rival_primary_is_away(svc, n->state->now_ms) &&

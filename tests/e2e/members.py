@@ -122,6 +122,8 @@ def a_recovery_that_forgets_a_failover_does_not_open_the_old_primary(stage: Stag
     lab.until(lambda: "in the recovered log the primary is site-a" in survivor.service()["summary"], 30, "status asks for a choice")
     stage.old_server_refuses()
     stage.expect("would open the primary" in stage.ctl_refused("site-a", "pause", "app"), "a pause is refused")
+    old, new = (lab.server(site).execute("SELECT max(epoch) FROM coord.canary", "coord") for site in ("site-a", "site-b"))
+    stage.expect(new > old, "the query in docs/members.md finds the newer server")
     stage.counts(lost=None)
     lab.server("site-b").stop()
     lab.until(lambda: survivor.ctl("pause", "app"), 30, "a pause, which gives up the writes of site-b")

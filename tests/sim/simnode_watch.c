@@ -144,19 +144,20 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
         reply.canary = PROBE_OK;
     }
     /* A primary tells no WAL position, so every gap in bytes reaches the check before PROMOTE, as a sudden one would. */
-    reply.view = (struct postgres_view){ .in_recovery = s->in_recovery,
-                                         .received_lsn = s->in_recovery ? s->wal.lsn : 0,
-                                         .replayed_lsn = s->in_recovery ? s->wal.lsn : 0,
-                                         .streamed_lsn = s->in_recovery ? s->wal.lsn : 0,
-                                         .receiver_streaming = s->in_recovery && s->streamed_us != INT64_MIN &&
-                                                               server_now_us(s) - s->streamed_us < STREAMING_US,
-                                         .canary_own_written_ms = s->wal.canary_ms[reply.request.node],
-                                         .system_identifier = s->system,
-                                         .instance = s->unguarded ? 0 : s->guard.instance,
-                                         .timeline = s->in_recovery ? 0 : s->wal.timeline,
-                                         .unguarded = s->guard.break_glass && !s->unguarded,
-                                         .reached = true,
-                                         .guard_closed = reply.request.canary && reply.canary != PROBE_OK };
+    reply.view =
+        (struct postgres_view){ .in_recovery = s->in_recovery,
+                                .received_lsn = s->in_recovery ? s->wal.lsn : 0,
+                                .replayed_lsn = s->in_recovery ? s->wal.lsn : 0,
+                                .streamed_lsn = s->in_recovery ? s->wal.lsn : 0,
+                                .receiver_streaming = s->in_recovery && s->streamed_us != INT64_MIN &&
+                                                      server_now_us(s) - s->streamed_us < STREAMING_US,
+                                .canary_own_written_ms = s->wal.canary_ms[reply.request.node],
+                                .system_identifier = s->system,
+                                .instance = s->unguarded ? 0 : s->guard.instance,
+                                .glass_timeline =
+                                    s->guard.break_glass && !s->unguarded && !s->in_recovery ? s->wal.timeline : 0,
+                                .reached = true,
+                                .guard_closed = reply.request.canary && reply.canary != PROBE_OK };
     if (n->process.life == reply.request.node_life)
         (void)net_send(&s->world->net, s->host, n->host, &n->process, on_reply, n, &reply, sizeof(reply));
 }

@@ -143,13 +143,13 @@ TEST_ON(the_primary_gets_no_lease_beside_a_stand_in_until_a_person_pauses, struc
     assert_accepted(core_set(k, SERVICE_PAUSE) && core_set(k, SERVICE_RESUME) && core_grant(k, A, true), k);
 }
 
-TEST_ON(a_closed_server_on_a_later_timeline_stands_in_only_after_a_forced_recovery, struct core *k)
+TEST_ON(a_closed_server_out_of_recovery_stands_in_only_after_a_forced_recovery, struct core *k)
 {
     struct opinion *own = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
 
     own->role = ROLE_PRIMARY;
-    own->later_timeline = 2;
     serve_for(k, 5000);
+    core_app(k)->mark.lsn = 0; /* even if the log ends within a promotion */
     k->state.generation_index = k->state.applied_index;
     assert_accepted(core_expire(k), k);
     assert_refused(core_grant(k, A, true), k);
