@@ -283,6 +283,8 @@ bool api_judge_withheld(const struct state *s, const struct service *svc, const 
 void api_way_to_lease(const struct state *s, site_id site, struct api_judgement *out);
 /* The server at the primary's site is refused the lease: it is another database, an older copy, or runs without its guard. */
 bool api_judge_server(const struct state *s, const struct service *svc, struct api_judgement *out);
+/* The operation had promoted its target when the recovered log ends, and a rival may have been promoted since. */
+bool api_move_is_doubted(const struct state *s, const struct service *svc);
 /* False: the service has no rival (core/rival.h). */
 bool api_judge_rival(const struct state *s, const struct service *svc, struct api_judgement *out);
 /* Another node hands the renewals on, so the lease looks healthy. But the holder can report nothing, and do no step. */

@@ -452,7 +452,7 @@ static void judge_service(const struct state *s, service_id service, const struc
         return;
     }
     if (operation_active(&svc->operation) && svc->operation.state != OPERATION_WORKING &&
-        !operation_only_checkpoints(&svc->operation) && !lost_after_move(svc)) {
+        !operation_only_checkpoints(&svc->operation) && !lost_after_move(svc) && !api_move_is_doubted(s, svc)) {
         judge_operation(s, &svc->operation, out);
         if (svc->operation.state == OPERATION_PREPARING)
             judge_logins(s, svc, out);

@@ -262,6 +262,12 @@ static void judge_stand_in(const struct state *s, const struct service *svc, sit
                 name);
 }
 
+bool api_move_is_doubted(const struct state *s, const struct service *svc)
+{
+    return svc->operation.state == OPERATION_PROMOTED && rival_may_be_forgotten(s, svc) &&
+           rival_besides(svc, SITE_NONE) != SITE_NONE;
+}
+
 static void judge_forgotten_move(const struct state *s, const struct service *svc, site_id site,
                                  struct api_judgement *out)
 {

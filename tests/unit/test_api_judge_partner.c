@@ -381,3 +381,12 @@ TEST_ON(a_third_site_is_offered_when_the_new_primary_dies_before_its_first_write
     assert_says(judge(k)->summary, "site-b is down too");
     assert_says(judge(k)->way_out, "; or coordctl promote SITE -s app --force=operation");
 }
+
+TEST_ON(a_move_that_the_recovered_log_ends_with_hides_no_other_primary, struct core *k)
+{
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B), k);
+    k->state.generation_index = k->state.applied_index;
+    assert_accepted(core_opinion(k, NODE_C, A, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_says(judge(k)->summary, "site-a is no standby, so a move may be forgotten");
+}
