@@ -762,6 +762,7 @@ components:
             nodes: { type: string, description: "whose promises, or of whom they are missing (empty: nobody was asked); given: to whom" }
             missing: { type: string, description: "the other coordinators: of those a majority is to be started" }
         names: { type: [ string, "null" ], description: "what the authorities of its DNS names answer this node; null: it has no name, or nothing is known" }
+        also: { type: [ string, "null" ], description: "what this node itself finds wrong with the service, if the summary is about something else" }
         requests: { type: [ string, "null" ], description: "how many arrive at each site, as this node counts them; null: the service names no counter" }
         sites: { type: array, items: { $ref: "#/components/schemas/ServiceSite" } }
         operation: { oneOf: [ { $ref: "#/components/schemas/Operation" }, { type: "null" } ], description: "the open one" }

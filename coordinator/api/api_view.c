@@ -440,6 +440,7 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
     api_put_text(o, "requests", promises.requests);
     json_put_text(o, "names", promises.names != NULL && promises.names->text[0] != '\0' ? promises.names->text : NULL);
     api_judge(s, service, &promises, now_ms, &judgement);
+    json_put_text(o, "also", strstr(judgement.summary, promises.trouble) == NULL ? promises.trouble : NULL);
     if (judgement.health != API_OK && judgement.way_out[0] == '\0')
         text_set(judgement.way_out, sizeof judgement.way_out, "coordctl why %s", svc->config.name);
     return put_judgement(o, judgement);

@@ -232,6 +232,8 @@ static void print_service(const struct ctl *ctl, const struct json_t *service, b
     ctl_print(ctl, "\n  %s\n", ctl_word(service, "summary"));
     if (way_out != NULL)
         ctl_print(ctl, "  way out: %s\n", way_out);
+    if (json_look_text(service, "also") != NULL)
+        ctl_print(ctl, "  also: %s\n", ctl_word(service, "also"));
     if (!json_look_null(service, "operation"))
         print_operation(ctl, json_look(service, "operation"));
     if (json_look_text(service, "names") != NULL && !ctl_is(service, "names", ctl_word(service, "summary")))
