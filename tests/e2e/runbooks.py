@@ -41,6 +41,11 @@ def deployment(plan: Plan, name: str) -> dict | None:
     return plan.kubernetes.get("finaiflow", "deployments", name)
 
 
+def has_probed_anew(stage: Stage) -> bool:
+    """Until b1 has done so after its restart, status rests on its old opinion, which it may yet withdraw for a moment."""
+    return "site=site-b opinion=up" in stage.lab.node("b1").log.read_text(encoding="utf-8").rsplit("event=acting", 1)[1]
+
+
 def isolated_drill(stage: Stage, plan: Plan) -> None:
     """kwok runs no container, so the test logs in as a pod would."""
     lab, there, records = stage.lab, plan.kubernetes, stage.lab.dns.look().records
@@ -137,6 +142,7 @@ def a_customers_early_steps_and_runbooks_do_what_the_example_says(stage: Stage) 
         server.start()
         stage.lab.server("site-a").await_streaming(server)
         stage.lab.processes.run([*pgbackrest, "--no-online", "stanza-create"], user=postgres.USER)
+        stage.lab.until(lambda: has_probed_anew(stage), PATIENCE_S, "b1's first look at its server")
         stage.lab.await_ready(PATIENCE_S)
         isolated_drill(stage, plan)
         abort_and_then_move(stage, plan)
