@@ -356,8 +356,10 @@ static void visit_state(struct codec *c, struct state *s)
     codec_u64(c, &s->epoch_counter);
     codec_u64(c, &s->config_version);
     for (unsigned i = 0; i < ABANDONED_MAX; i++) {
-        codec_u64(c, &s->abandoned.system[i]);
         codec_u32(c, &s->abandoned.newest_timeline[i]);
+        if (s->abandoned.newest_timeline[i] == 0)
+            break; /* the rest is unused */
+        codec_u64(c, &s->abandoned.system[i]);
     }
     codec_members(c, s->members, true);
     codec_sites(c, s->sites);

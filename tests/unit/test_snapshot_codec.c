@@ -98,10 +98,10 @@ TEST(a_full_state_survives_with_every_field)
 TEST(a_small_state_survives_with_its_empty_slots)
 {
     small_state(&f->a);
-    assert_true(assert_state_survives() < 1600);
+    assert_true(assert_state_survives() < 1500);
     assert_memory_equal(&f->a, f->b, sizeof(f->a));
     state_init(&f->a);
-    assert_true(assert_state_survives() < 300);
+    assert_true(assert_state_survives() < 200);
     assert_memory_equal(&f->a, f->b, sizeof(f->a));
 }
 
