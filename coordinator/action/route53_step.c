@@ -17,6 +17,7 @@
 #define ANSWER_MAX_BYTES HTTP_BODY_MAX
 #define SETS_MAX 20 /* in one page */
 #define PAUSE_MS 50u
+#define CHECK_MS_MAX 300000u /* with its time in line; the node's other checks wait for it */
 /* Amazon takes 5 to 10 requests a second of a whole account, and more for a moment. */
 #define REQUESTS_PAUSE_US 250000
 #define REQUESTS_AT_ONCE 10
@@ -414,7 +415,8 @@ static void ask(struct attempt *a)
     ASSERT(!a->checks || !is_change(r));
     if (!may_ask(r)) {
         step_waits(a, "its turn to ask Route 53, which limits the rate of requests");
-        if (a->checks) /* the steps of many services may be ahead of it, which is no finding */
+        /* The steps of many services may be ahead of a check, which is no finding. */
+        if (a->checks && a->deadline_ms < CHECK_MS_MAX)
             a->deadline_ms += PAUSE_MS;
         try_again(r, ask);
         return;
