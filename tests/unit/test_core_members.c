@@ -495,3 +495,11 @@ TEST_ON(after_a_recovery_a_person_waits_for_promises_even_against_a_sighting, st
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_accepted(core_vouch(k), k);
 }
+
+TEST_ON(only_what_is_seen_after_a_recovery_makes_a_stand_in, struct core *k)
+{
+    assert_accepted(core_opinion(k, NODE_A, B, OPINION_UP, ROLE_PRIMARY, 0) && recover(k, 2, NODE_A), k);
+    assert_false(core_app(k)->views[B].stands_in);
+    assert_accepted(core_opinion(k, NODE_A, B, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_true(core_app(k)->views[B].stands_in);
+}
