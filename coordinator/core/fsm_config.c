@@ -98,10 +98,10 @@ static const char *change_refused(const struct state *s, const struct service *s
     if (next == NULL)
         return removal_refused(svc);
     if (rival_open_stand_in(s, svc) != SITE_NONE && (next->mode == MODE_SHADOW || drops_a_site(&svc->config, next)))
-        return "that could open the primary while another site takes writes under broken glass: see coordctl status";
+        return "that could open the primary while another site may take writes: see coordctl status";
     if (next->mode == MODE_SHADOW && service_enforced(svc) && rival_stand_in(svc) != SITE_NONE &&
         verdict_takes_logins(s, svc, rival_stand_in(svc)))
-        return "shadow gives up the writes of a standby that was promoted under broken glass: see coordctl status";
+        return "shadow gives up the writes of the server that stands in for the primary: see coordctl status";
     objection = first_lease_objection(s, svc, next, svc->armed, svc->paused);
     if (objection != NULL)
         return objection;

@@ -237,7 +237,7 @@ TEST_ON(apply_does_not_open_the_primary_beside_an_open_stand_in, struct core *k)
     b_stands_in(k);
     assert_refused(core_configure(k, &shadow), k);
     assert_refused(core_configure(k, &alone), k);
-    core_expect_reason(k, "under broken glass");
+    core_expect_reason(k, "another site may take writes");
     glass_is_seen(k, 0);
     assert_accepted(core_configure(k, &shadow), k);
 }
