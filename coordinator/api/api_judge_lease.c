@@ -248,6 +248,14 @@ static void judge_stand_in(const struct state *s, const struct service *svc, sit
 {
     const char *rival = state_site_name(s, site), *primary = state_site_name(s, svc->primary), *name = svc->config.name;
 
+    if (svc->views[site].forgotten) {
+        api_say(out, API_CRITICAL,
+                "the cluster has forgotten a move to %s (was a node's directory restored?): the old primary %s gets no "
+                "lease until you choose between them",
+                rival, primary);
+        api_way_out(out, "follow \"If a restored node has made a majority\" in docs/disk.md");
+        return;
+    }
     api_say(out, API_CRITICAL,
             "%s %s writes without a lease, but the cluster's primary is %s, which gets no lease until you choose "
             "between them",

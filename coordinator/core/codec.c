@@ -267,6 +267,7 @@ void codec_opinion(struct codec *c, struct opinion *o)
     CODEC_ENUM(c, &o->obstacle, OBSTACLE_COUNT);
     codec_u32(c, &o->glass_timeline);
     codec_u32(c, &o->later_timeline);
+    codec_u64(c, &o->later_epoch);
 }
 
 void codec_enforcement(struct codec *c, struct enforcement *e)

@@ -203,6 +203,7 @@ static void forget_good_news(struct state *s, unsigned slot)
             o->streaming = false;
             o->kinds_up = 0;
             o->glass_timeline = 0;
+            o->later_epoch = 0;
             o->canary = CANARY_UNKNOWN;
         }
 }

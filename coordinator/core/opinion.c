@@ -22,7 +22,7 @@ bool opinion_equal(const struct opinion *a, const struct opinion *b)
     return a->word == b->word && a->role == b->role && a->kinds_failed == b->kinds_failed &&
            a->kinds_up == b->kinds_up && a->ready == b->ready && a->streaming == b->streaming &&
            a->canary == b->canary && a->obstacle == b->obstacle && a->glass_timeline == b->glass_timeline &&
-           a->later_timeline == b->later_timeline;
+           a->later_timeline == b->later_timeline && a->later_epoch == b->later_epoch;
 }
 
 bool opinion_fails(const struct opinion *o)
@@ -113,6 +113,8 @@ struct opinion observer_opinion(const struct observer *o)
     enum look_outcome canary = looks[LOOK_CANARY].is;
     struct opinion opinion = { .role = o->role,
                                .glass_timeline = o->glass_timeline,
+                               .later_timeline = o->later_timeline,
+                               .later_epoch = o->later_epoch,
                                .streaming = o->streaming && fresh != LOOK_FAILED,
                                .ready = o->readiness.is == LOOK_OK };
     bool database_failed = fresh == LOOK_FAILED || canary == LOOK_FAILED;

@@ -71,7 +71,10 @@ struct opinion {
     enum obstacle obstacle; /* only the node beside the server knows it */
     /* The last read found it out of recovery on this timeline, under broken glass or without lease_guard; else 0. */
     uint32_t glass_timeline;
-    uint32_t later_timeline; /* by the node beside the server: its timeline, if that is later than the mark's; else 0 */
+    /* Its timeline, if that is later than the mark's; else 0. Nodes at other sites tell it only together with later_epoch. */
+    uint32_t later_timeline;
+    /* The last read found it out of recovery, with a canary of this epoch, which is later than the lease's; else 0. */
+    epoch_t later_epoch;
 };
 
 bool opinion_equal(const struct opinion *a, const struct opinion *b);
@@ -100,7 +103,8 @@ struct observer {
     bool acknowledged;     /* the last canary that was answered, and not refused */
     enum role role;
     bool streaming;
-    uint32_t glass_timeline;
+    uint32_t glass_timeline, later_timeline;
+    epoch_t later_epoch;
     bool misses_standby; /* see CANARY_ONLY */
     /* Canary lag, measured by one node that both writes and reads. The values freeze when the primary dies, on purpose: what counts is whether the standby was
      * ready before. -1: not yet measured. */

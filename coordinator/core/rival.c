@@ -7,6 +7,8 @@
 #define AWAY_MS 10000
 /* When a partition heals, the primary may renew its lease before any probe has reached the rival. */
 #define JUST_BACK_MS 60000
+/* A greater gap is that to another generation, whose epochs this one must never reach. */
+#define FORGOTTEN_EPOCHS_MAX (GENERATION_EPOCHS / 10)
 
 bool rival_primary_is_away(const struct service *svc, int64_t now_ms)
 {
@@ -39,6 +41,11 @@ static bool runs_as_primary(const struct state *s, const struct site_view *view)
 bool rival_may_be_forgotten(const struct state *s, const struct service *svc)
 {
     return svc->primary != SITE_NONE && service_lease_predates_recovery(s, svc);
+}
+
+bool rival_had_later_lease(const struct service *svc, const struct opinion *o)
+{
+    return o->later_epoch > svc->lease.epoch && mark_branched(&svc->mark, o->later_timeline);
 }
 
 bool rival_is_orphaned(const struct state *s, const struct service *svc, site_id site)
@@ -83,6 +90,23 @@ static void note(struct state *s, service_id service, site_id site, uint32_t tim
     }
 }
 
+/* The next epoch must be above the forgotten one, which the guards and DNS remember. */
+static void note_forgotten(struct state *s, service_id service, site_id site)
+{
+    struct service *svc = &s->services[service];
+    struct site_view *view = &svc->views[site];
+
+    for (const struct opinion *o = view->opinions; o < view->opinions + NODES_MAX; o++) {
+        if (!rival_had_later_lease(svc, o) || !stands_in(s, svc, o->later_timeline))
+            continue;
+        note(s, service, site, o->later_timeline);
+        view->forgotten = true;
+        mark_seen(&svc->mark, o->later_timeline);
+        if (o->later_epoch > s->epoch_counter && o->later_epoch - s->epoch_counter < FORGOTTEN_EPOCHS_MAX)
+            s->epoch_counter = o->later_epoch;
+    }
+}
+
 /* A node that has just started is not heard yet, and its report counts all the same. */
 void rival_on_opinion(struct state *s, const struct command_opinion *in, const struct opinion *last)
 {
@@ -121,6 +145,9 @@ void rival_follow(struct state *s, service_id service)
             note(s, service, site, service_own_opinion(s, svc, site)->later_timeline);
         else if (serves || site == svc->primary)
             view->rival = false;
+        view->forgotten = view->forgotten && view->stands_in;
+        if (site != svc->primary)
+            note_forgotten(s, service, site);
     }
 }
 

@@ -2,6 +2,7 @@
  * glass. No certificate covers it. So a move to a third site would make a second primary, or lose the rival's writes.
  *
  * A rival that was promoted under broken glass while the primary was away is a stand-in. After a forced recovery, so is any other site's server that is out of recovery.
+ * So is a server whose promotion the log has forgotten, because a node's directory was restored (record 86).
  * The clients may use it, so the primary must not open again by itself. */
 #ifndef COORD_CORE_RIVAL_H
 #define COORD_CORE_RIVAL_H
@@ -26,6 +27,8 @@ site_id rival_stand_in(const struct service *svc);
 site_id rival_open_stand_in(const struct state *s, const struct service *svc);
 /* No lease was granted since a forced recovery, which may have forgotten any move. Timelines do not tell: a person may have gone back to an old primary. */
 bool rival_may_be_forgotten(const struct state *s, const struct service *svc);
+/* The opinion shows a promotion that this log does not hold. */
+bool rival_had_later_lease(const struct service *svc, const struct opinion *o);
 /* After a forced recovery, the site's server is out of recovery, and has no node that would close its guard. */
 bool rival_is_orphaned(const struct state *s, const struct service *svc, site_id site);
 /* A node that is heard says that the site's server takes writes without a lease, or it is orphaned. */

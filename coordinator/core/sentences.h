@@ -108,7 +108,7 @@
     X(FACT_MACHINE_MAYBE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} may be off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
     X(FACT_OTHER_DIRECTORY, "other_directory", EVENT_ALARM, "{service}: the primary at {site} now runs in another data directory. Make sure that the previous server has stopped: no lease or fence will end its writes") \
     X(FACT_OLDER_COPY, "database", EVENT_ALARM, "{service}: the server at {site} now lacks writes that were acknowledged: every other site needs a new copy") \
-    X(FACT_STAND_IN, "stand_in", EVENT_ALARM, "{service}: {site} was promoted under broken glass, or is no standby after a forced recovery, so {primary} gets no lease until a person chooses between them") \
+    X(FACT_STAND_IN, "stand_in", EVENT_ALARM, "{service}: {site} may have been promoted, under broken glass or in a move that the log lacks, so {primary} gets no lease until a person chooses between them") \
     X(FACT_RIVAL, "rival", EVENT_ALARM, "{service}: {site} is not the primary, but its PostgreSQL is no standby, and may have taken writes without a lease")
 
 /* Reasons: X(enumerator, word, sentence). */

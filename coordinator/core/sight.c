@@ -189,6 +189,17 @@ static void note_missed_standby(struct sight *s, bool missed)
     s->missed_standby = missed;
 }
 
+/* This node may merely be behind, so the log compares the epochs again (core/rival). */
+static void note_later_lease(struct sight *s, const struct service *svc, const struct probe_result *read)
+{
+    const struct postgres_view *view = &read->view;
+    bool later = s->read && !sight_is_another(svc, read) && view->canary_epoch > svc->lease.epoch &&
+                 mark_branched(&svc->mark, view->timeline);
+
+    s->observer.later_epoch = later ? view->canary_epoch : 0;
+    s->observer.later_timeline = later ? view->timeline : 0;
+}
+
 bool sight_is_another(const struct service *svc, const struct probe_result *read)
 {
     uint64_t system = read->view.system_identifier;
@@ -217,6 +228,7 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
         s->shared->primary_read = s->read;
     if (look == LOOK_READ_PERSISTENT) {
         s->observer.glass_timeline = ok && !sight_is_another(svc, result) ? view->glass_timeline : 0;
+        note_later_lease(s, svc, result);
         note_missed_standby(s, s->read && view->misses_standby && !partner_is_awaited(svc));
     }
     if (s->another) {

@@ -33,6 +33,8 @@ struct postgres_view {
     int64_t canary_own_written_ms; /* when this node wrote its row, by its own wall clock: gives the lag. 0: no row */
     uint64_t system_identifier;
     instance_id instance;    /* as the server's lease_guard shows it; 0: it has none */
+    uint32_t timeline;       /* 0 in recovery */
+    epoch_t canary_epoch;    /* of the last canary of any node; 0 in recovery, or not asked for */
     uint32_t glass_timeline; /* as in struct opinion */
     struct postgres_setup setup;
 

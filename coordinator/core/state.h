@@ -52,6 +52,7 @@ struct site_view {
     uint8_t evidence;        /* the verdict's evidence, a bit per evidence_kind */
     bool behind;             /* the primary was seen to write for longer than the policy's lag since unreceived_ms */
     bool rival, stands_in;   /* core/rival.h */
+    bool forgotten;          /* a stand-in that has had a lease of which the log knows nothing */
     bool left_behind;        /* a third server that has not found the new primary, and will not by itself */
     bool closed_for_good;    /* verdict_closed_for_good, as of the last entry */
     directory_id led_in;     /* where the server ran that last held the lease here; 0: none has */

@@ -69,9 +69,13 @@ bool node_finds_stand_in(const struct node *n, service_id service)
 {
     const struct service *svc = &n->state->services[service];
 
-    for (const struct site_config *at = svc->config.sites; at < svc->config.sites + svc->config.site_count; at++)
-        if (at->site != svc->primary && mark_branched(&svc->mark, n->services[service].found[at->site].glass_timeline))
+    for (const struct site_config *at = svc->config.sites; at < svc->config.sites + svc->config.site_count; at++) {
+        const struct opinion *found = &n->services[service].found[at->site];
+
+        if (at->site != svc->primary &&
+            (mark_branched(&svc->mark, found->glass_timeline) || rival_had_later_lease(svc, found)))
             return true;
+    }
     return rival_stand_in(svc) != SITE_NONE;
 }
 

@@ -24,17 +24,21 @@
     " CASE WHEN current_setting('recovery_min_apply_delay') = '0' THEN pg_last_wal_replay_lsn() END - '0/0'::pg_lsn,"  \
     " CASE WHEN pg_has_role('pg_read_all_settings', 'usage') THEN current_setting('shared_preload_libraries') END,"    \
     " current_setting('archive_mode') <> 'off',"                                                                       \
-    " CASE WHEN current_setting('lease_guard.glass', true) IS DISTINCT FROM 'whole' AND NOT pg_is_in_recovery()"       \
-    "  THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END,"                                                       \
+    " CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END,"                      \
+    " current_setting('lease_guard.glass', true),"                                                                     \
     " CASE WHEN current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery()"                        \
     "  AND current_setting('synchronous_commit') NOT IN ('off', 'local')"                                              \
     "  THEN NOT EXISTS (SELECT FROM pg_stat_get_wal_senders() WHERE sync_priority IS DISTINCT FROM 0) END,"            \
     " (SELECT n FROM pg_wal_lsn_diff(pg_last_wal_receive_lsn(), '0/0') n"                                              \
     "  WHERE mod(n, current_setting('wal_block_size')::int) <> 0), current_setting('lease_guard.held', true),"
 
-const char *const postgres_read_sql = READ_COLUMNS " (SELECT (extract(epoch FROM max(written_at)) * 1000)::bigint FROM "
-                                                   "coord.canary WHERE node = $1::bigint AND isfinite(written_at))";
-const char *const postgres_read_plain_sql = READ_COLUMNS " NULL WHERE $1::bigint IS NOT NULL";
+/* The last canary is the newest row, not the one of the highest epoch: a cluster that was given up may have left rows behind. */
+const char *const postgres_read_sql =
+    READ_COLUMNS " (SELECT (extract(epoch FROM max(written_at)) * 1000)::bigint FROM coord.canary"
+                 "  WHERE node = $1::bigint AND isfinite(written_at)),"
+                 " CASE WHEN $2::bigint <> 0 AND NOT pg_is_in_recovery()"
+                 "  THEN (SELECT epoch FROM coord.canary ORDER BY written_at DESC LIMIT 1) END";
+const char *const postgres_read_plain_sql = READ_COLUMNS " NULL, NULL WHERE ($1::bigint, $2::bigint) IS NOT NULL";
 
 const char *const postgres_canary_sql =
     "INSERT INTO coord.canary (node, epoch, written_at)"
@@ -51,11 +55,13 @@ enum column {
     REPLAYED,
     LIBRARIES,
     ARCHIVES,
-    GLASS_TIMELINE,
+    TIMELINE,
+    GLASS,
     STANDBY_MISSED,
     STREAMED,
     HELD,
     OWN_CANARY,
+    CANARY_EPOCH,
     COLUMN_COUNT
 };
 
@@ -86,7 +92,9 @@ bool postgres_answer_read(const struct pg_result *row, struct postgres_view *vie
     /* Sent as a signed number: its top bit is set from 2038 on. */
     view->system_identifier = (uint64_t)strtoll(cell(row, SYSTEM_IDENTIFIER), NULL, 10);
     view->instance = strtoull(cell(row, INSTANCE), NULL, 16);
-    view->glass_timeline = (uint32_t)strtoul(cell(row, GLASS_TIMELINE), NULL, 16);
+    view->timeline = (uint32_t)strtoul(cell(row, TIMELINE), NULL, 16);
+    view->glass_timeline = strcmp(cell(row, GLASS), "whole") != 0 ? view->timeline : 0;
+    view->canary_epoch = number(row, CANARY_EPOCH);
     view->misses_standby = strcmp(cell(row, STANDBY_MISSED), "t") == 0;
     view->canary_own_written_ms = (int64_t)number(row, OWN_CANARY);
     if (!text_copy(view->setup.libraries, sizeof view->setup.libraries, cell(row, LIBRARIES)))

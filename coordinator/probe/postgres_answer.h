@@ -5,7 +5,7 @@
 #include "io/pg.h"
 #include "probe/probe_postgres.h"
 
-/* One row; parameter $1 is the node. The second form reads no canary: for a server that has no such table (yet). */
+/* One row; parameter $1 is the node, $2 the epoch of probe.h. The second form reads no canary: for a server that has no such table (yet). */
 extern const char *const postgres_read_sql;
 extern const char *const postgres_read_plain_sql;
 /* $1 node, $2 epoch, $3 milliseconds since 1970. */

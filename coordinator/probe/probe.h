@@ -10,7 +10,8 @@ typedef void (*probe_cb)(void *ctx, const struct probe_result *result);
 
 /* The first member of each kind's own struct. */
 struct probe {
-    /* `done` fires exactly once, later, at most `timeout_ms` from now. Only a canary uses `epoch`: it writes it into its row. */
+    /* `done` fires exactly once, later, at most `timeout_ms` from now. A canary writes `epoch` into its row.
+     * A read asks for the epoch of the last canary, unless `epoch` is 0. */
     void (*begin)(struct probe *probe, uint32_t timeout_ms, epoch_t epoch, probe_cb done, void *ctx);
     /* Ends the looks in flight, whose `done` fires first. Then `closed` fires once, and the probe is gone. Both come later, except that
      * `closed` may fire before this returns when no look is in flight. */

@@ -299,7 +299,7 @@ static void ask(struct line *line)
                    canary        ? postgres_canary_sql
                    : line->plain ? postgres_read_plain_sql
                                  : postgres_read_sql,
-                   params, canary ? 3 : 1, allow_ms(line), on_answer, line);
+                   params, canary ? 3 : 2, allow_ms(line), on_answer, line);
 }
 
 /* The server has answered, and it is this node that has no time for the login. So the looks tell nothing. */

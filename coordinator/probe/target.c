@@ -301,6 +301,8 @@ static void look(struct target *t, enum look look, const struct state *s)
 {
     const struct service *svc = &s->services[t->service];
     struct probe *probe = t->probes[look];
+    /* At the primary a long transaction bloats the canary table, and a read must stay quick. */
+    epoch_t epoch = look == LOOK_CANARY || t->sight.site != svc->primary ? svc->lease.epoch : 0;
     struct looking *looking;
 
     if (probe == NULL)
@@ -313,7 +315,7 @@ static void look(struct target *t, enum look look, const struct state *s)
     if (look == LOOK_HTTP)
         t->http_us = clock_now_us();
     t->open[look]++;
-    probe->begin(probe, svc->config.timing.probe_timeout_ms, svc->lease.epoch, on_look, looking);
+    probe->begin(probe, svc->config.timing.probe_timeout_ms, epoch, on_look, looking);
 }
 
 /* --- where to look, and with which login --- */

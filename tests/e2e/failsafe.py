@@ -326,3 +326,38 @@ def a_partner_has_missed_nothing_while_its_stream_was_silent(stage: Stage) -> No
     time.sleep(14)
     stage.lab.a.kill()
     stage.lab.until(lambda: not stage.lab.server("site-b").in_recovery(), 30, "site-b promoted")
+
+
+@scenario()
+def a_majority_that_has_forgotten_a_failover_keeps_the_old_primary_closed(stage: Stage) -> None:
+    """The witness's machine is reverted to before a failover, and makes a majority with the node that was dead."""
+    lab, witness = stage.lab, stage.lab.node("c1")
+    data, backup = witness.directory / "coord", witness.directory / "backup"
+    witness.kill()
+    lab.processes.run(["cp", "-a", str(data), str(backup)])
+    witness.start()
+    lab.await_ready()
+    lab.with_nothing_under_way(lab.a.kill)
+    stage.moved()
+    time.sleep(10)  # the primary counts as away after its ttl and 10 s
+    lab.node("b1").kill()
+    witness.kill()
+    shutil.rmtree(data)
+    backup.rename(data)
+    lab.server("site-a").start()
+    client = lab.sql_writer("site-a", threads=1)
+    witness.start()
+    lab.node("a1").start()
+    lab.await_leader()
+    stage.await_health("critical", "has forgotten a move to site-b")
+    time.sleep(2 * TTL_US / 1e6)
+    stage.expect_writes(client.stop() > 0 and not client.acks(), "site-a has acknowledged nothing")
+    witness.kill()
+    lab.node("a1").kill()
+    survivor = lab.node("b1")
+    cluster = survivor.recover_text().split(" of cluster ")[1][:16]
+    lab.server("site-a").stop()
+    survivor.recover_text("--force", "--reason", "the witness was restored", "--confirm", cluster)
+    survivor.start()
+    lab.until(lambda: lab.try_write("site-b"), 30, "site-b open again")
+    stage.counts(lost=0)

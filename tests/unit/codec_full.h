@@ -10,6 +10,7 @@
 #include <string.h>
 
 #define PADDING_MEMBER 2
+#define PADDING_OPINION 4
 #define PADDING_ENFORCEMENT (7 + 3 + 7 + 4)
 #define PADDING_POSITION 10
 #define PADDING_LEASE (3 + 4 + PADDING_ENFORCEMENT + 6)
@@ -25,8 +26,8 @@
      RUNBOOKS_MAX * PADDING_RUNBOOK + SITES_MAX * PADDING_SITE_CONFIG)
 #define PADDING_DRILL (2 * (2 + 4) + 7) /* both, and the schedule */
 #define PADDING_SERVICE                                                                                                \
-    (7 + 4 + 7 + 2 + 6 * SITES_MAX + PADDING_DRILL + PADDING_OUTAGE + PADDING_CONFIG + PADDING_LEASE +                 \
-     PADDING_OPERATION)
+    (7 + 4 + 7 + 2 + (1 + NODES_MAX * PADDING_OPINION) * SITES_MAX + PADDING_DRILL + PADDING_OUTAGE + PADDING_CONFIG + \
+     PADDING_LEASE + PADDING_OPERATION)
 #define PADDING_EVENT 2
 #define PADDING_STATE                                                                                                  \
     (7 + NODES_MAX * PADDING_MEMBER + SERVICES_MAX * PADDING_SERVICE + INCIDENTS_MAX * PADDING_OPERATION +             \

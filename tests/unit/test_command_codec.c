@@ -153,7 +153,7 @@ static const struct {
     PART(COMMAND_QUORUM_BACK, quorum_back, 0),
     PART(COMMAND_NODE_STARTED, node_started, 7),
     PART(COMMAND_CLUSTER_VERSION, cluster_version, 0),
-    PART(COMMAND_OPINION, opinion, 2),
+    PART(COMMAND_OPINION, opinion, 6 + PADDING_OPINION),
     PART(COMMAND_EXECUTOR_SET, executor_set, 6),
     PART(COMMAND_GRANT, grant, 6 + PADDING_ENFORCEMENT),
     PART(COMMAND_RENEW, renew, 7 + 4 + PADDING_ENFORCEMENT),

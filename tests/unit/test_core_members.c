@@ -503,3 +503,32 @@ TEST_ON(only_what_is_seen_after_a_recovery_makes_a_stand_in, struct core *k)
     assert_accepted(core_opinion(k, NODE_A, B, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_true(core_app(k)->views[B].stands_in);
 }
+
+static bool finds_canary_at_b(struct core *k, epoch_t epoch, uint32_t timeline)
+{
+    core_command(k, COMMAND_OPINION)->opinion = (struct command_opinion){
+        NODE_A,
+        core_app(k)->config_version,
+        0,
+        B,
+        { .word = OPINION_UP, .role = ROLE_PRIMARY, .later_timeline = timeline, .later_epoch = epoch }
+    };
+    assert_accepted(core_apply(k), k);
+    return core_app(k)->views[B].stands_in;
+}
+
+TEST_ON(a_canary_of_a_forgotten_epoch_makes_a_stand_in, struct core *k)
+{
+    struct service *app = core_app(k);
+    epoch_t epoch = app->lease.epoch;
+
+    app->mark = (struct mark){ .system = 7, .timeline = 1, .lsn = 100 };
+    assert_false(finds_canary_at_b(k, epoch + 5, 2)); /* the primary serves */
+    k->state.now_ms += 20000;
+    assert_false(finds_canary_at_b(k, epoch, 2));     /* promoted by hand, or the node is behind */
+    assert_false(finds_canary_at_b(k, epoch + 5, 1)); /* an old primary from the time of another cluster */
+    assert_true(finds_canary_at_b(k, epoch + 5, 2) && app->views[B].forgotten);
+    assert_true(finds_canary_at_b(k, epoch + GENERATION_EPOCHS, 4));
+    assert_int_equal(k->state.epoch_counter, epoch + 5);
+    assert_int_equal(app->mark.newest_timeline, 4);
+}
