@@ -195,7 +195,9 @@ TEST_ON(the_standby_that_holds_up_the_first_lease_is_named, struct core *k)
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_says(judge(k)->summary,
                 "the configured primary is closed: site-a gets its first lease when site-b is seen to be a standby");
-    core_app(k)->armed = false;
+    core_app(k)->paused = true;
+    assert_says(judge(k)->summary, "its pause cannot end before that");
+    core_app(k)->paused = core_app(k)->armed = false;
     assert_int_equal(judge(k)->health, API_WARNING);
 }
 
