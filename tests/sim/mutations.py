@@ -443,6 +443,11 @@ BY_STAND_IN = {
         (
             ('coordinator/node/node_lease.c', 'return node_finds_stand_in(n, service) ||', 'return'),
         )),
+    'later_lease_ignored': Mutant(
+        'a node renews although its own probe finds the canary of a forgotten epoch',
+        (
+            ('coordinator/node/node_lease.c', '|| rival_had_later_lease(svc, found)', ''),
+        )),
     'promise_beside_a_stand_in': Mutant(
         'a node promises although its probe finds a stand-in',
         (

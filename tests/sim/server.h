@@ -30,6 +30,7 @@ struct wal {
     uint32_t timeline;
     uint64_t lsn;
     int64_t canary_ms[NODES_MAX]; /* the canary table: display time of each node's last row; -1: none */
+    epoch_t canary_epoch;         /* of its newest row */
 };
 
 /* When a primary had acknowledged up to which position: what a promotion loses is told in time. */

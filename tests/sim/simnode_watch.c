@@ -16,6 +16,7 @@ struct look_request {
     bool canary;
     bool refused; /* answered by the host: nobody listens */
     int64_t wall_ms;
+    epoch_t epoch;
 };
 
 struct look_reply {
@@ -141,6 +142,7 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
     reply.read = s->refuses_probes ? PROBE_NEUTRAL : PROBE_OK;
     if (reply.request.canary && !s->refuses_probes && server_write(s)) {
         s->wal.canary_ms[reply.request.node] = reply.request.wall_ms;
+        s->wal.canary_epoch = reply.request.epoch;
         reply.canary = PROBE_OK;
     }
     /* A primary tells no WAL position, so every gap in bytes reaches the check before PROMOTE, as a sudden one would. */
@@ -152,6 +154,8 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
                                 .receiver_streaming = s->in_recovery && s->streamed_us != INT64_MIN &&
                                                       server_now_us(s) - s->streamed_us < STREAMING_US,
                                 .canary_own_written_ms = s->wal.canary_ms[reply.request.node],
+                                .canary_epoch = s->in_recovery || reply.request.canary ? 0 : s->wal.canary_epoch,
+                                .timeline = s->in_recovery ? 0 : s->wal.timeline,
                                 .system_identifier = s->system,
                                 .instance = s->unguarded ? 0 : s->guard.instance,
                                 .glass_timeline =
@@ -194,7 +198,8 @@ static void look_begin(struct watch *watch, const struct service *svc)
                               .port = service_config_site(&svc->config, watch->sight.site)->port,
                               .number = watch->next_number++,
                               .canary = svc->primary == watch->sight.site,
-                              .wall_ms = simnode_wall_ms(n) };
+                              .wall_ms = simnode_wall_ms(n),
+                              .epoch = svc->lease.epoch };
     struct look_timeout *timeout = raft_malloc(sizeof(*timeout));
 
     follow_primary(n, watch->service, svc->primary);

@@ -251,3 +251,31 @@ TEST(a_primary_that_reboots_waits_for_a_slow_first_read)
         choose_and_end(w, seed % 2);
     }
 }
+
+/* No log is restored here. The standby is made to look as it would after `lost_epochs` grants that the log lacks. */
+static struct world *return_beside_a_promoted_standby(uint64_t seed, epoch_t lost_epochs)
+{
+    struct world *w = begin(seed, 2, 3);
+
+    site_kill(w, 0);
+    simnode_crash(w->nodes[1]);
+    world_run(w, AWAY_US);
+    server_promote(&service(w)->servers[1], 0);
+    service(w)->servers[1].wal.canary_epoch += lost_epochs;
+    site_start(w, 0);
+    world_run(w, seed % 2 == 0 ? 0 : TTL_US);
+    site_start(w, 2);
+    return w;
+}
+
+TEST(a_forgotten_move_keeps_the_primary_closed_and_a_promotion_by_mistake_does_not)
+{
+    for (uint64_t seed = 1; seed <= 4 * CASES; seed++) {
+        struct world *w = return_beside_a_promoted_standby(seed, 3);
+
+        choose_and_end(w, seed / 2 % 2);
+        w = return_beside_a_promoted_standby(seed, 0);
+        EXPECT(w, !stays_closed(w, 4 * TTL_US) && !reported(w));
+        end(w);
+    }
+}
