@@ -41,7 +41,7 @@ struct postgres_view {
     /* Of any look: */
     bool reached;      /* the host took the connection, so the path is good, whatever came of the look */
     bool guard_closed; /* lease_guard refused the canary */
-    bool no_canary;    /* the canary table is missing, or closed to our role */
+    bool no_canary;    /* the canary table is locked, missing, or closed to our role */
     char sqlstate[6];  /* of the server's error, or "" */
 };
 

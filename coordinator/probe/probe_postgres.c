@@ -26,6 +26,7 @@
 #define LATE_DOUBLINGS_MAX 5u
 /* A role may change its own defaults, and the change outlives a stolen password. */
 #define PROBE_OPTIONS PG_OWN_OPTIONS " -c local_preload_libraries= -c role=none"
+#define LOCK_NOT_AVAILABLE "55P03"
 #define PLAIN_READS 8 /* reads without the canary table before it is looked for again */
 
 struct queued_look {
@@ -256,6 +257,12 @@ static void on_answer(void *ctx, const struct pg_result *result, const struct er
         line_step(line);
         return; /* the same looks ask again, without it */
     }
+    /* A standby keeps the locks of a primary that has died until it is promoted. It is healthy all the same. */
+    if (err != NULL && p->kind != POSTGRES_CANARY && text_equal(result->sqlstate, LOCK_NOT_AVAILABLE)) {
+        p->plain_reads = 1;
+        line_step(line);
+        return;
+    }
     if (err != NULL) {
         line_failed(line, result->sqlstate, err);
         return;
@@ -341,6 +348,8 @@ static void connect_begin(struct line *line)
     (void)snprintf(line->options, sizeof line->options, PROBE_OPTIONS " -c statement_timeout=%" PRIu32 "%s", timeout_ms,
                    p->kind == POSTGRES_CANARY && !p->as_client ? " -c synchronous_commit=local -c coord.canary=on"
                                                                : "");
+    if (p->kind != POSTGRES_CANARY) /* leaves time to ask again without the canary table */
+        text_add(line->options, sizeof line->options, " -c lock_timeout=%" PRIu32, timeout_ms / 3);
     line->reused = false;
     line->timeout_ms = timeout_ms;
     pg_connect_begin(line->pg, conninfo, line->options, allow_ms(line), on_connected, line);

@@ -542,7 +542,8 @@ const char *target_blind(const struct target *t)
     if (t->read_nothing)
         return t->said[LOOK_READ_FRESH];
     if (t->read_no_canary)
-        return "the table coord.canary is missing or closed to its role, so neither commits nor lag are tested: "
+        return "the table coord.canary is locked, missing or closed to its role, so neither commits nor lag are "
+               "tested: "
                "correct dbname and user in the services file, or repeat the end of setup.sql at the primary";
     return t->wrote_nothing ? t->said[LOOK_CANARY] : NULL;
 }

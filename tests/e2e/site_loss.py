@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import time
 
+from lab.postgres import PORT, psycopg2
 from tests.e2e.scenario import Stage, scenario
 
 
@@ -85,3 +86,15 @@ def a_site_cut_off_alive_is_replaced_and_stays_closed_when_healed(stage: Stage) 
     stage.old_server_refuses()
     counted = stage.counts(lost=None)
     stage.expect_writes(counted.lost <= len(late), f"only writes of the cut-off site are lost: {counted.lost} of {len(late)}")
+
+
+@scenario()
+def a_primary_that_dies_while_it_locks_the_canary_is_replaced(stage: Stage) -> None:
+    """As in the middle of `vacuumdb --all --full`. Only the promotion releases that lock at the standby."""
+    lab = stage.lab
+    session = psycopg2.connect(host=str(lab.server("site-a").run_dir), port=PORT, user="postgres", dbname="coord")
+    session.cursor().execute("LOCK coord.canary; SELECT pg_switch_wal()")
+    lab.until(lambda: lab.server("site-b").execute("SELECT 1 FROM pg_locks WHERE mode = 'AccessExclusiveLock'"), 10, "the lock at site-b")
+    lab.a.kill()
+    stage.moved()
+    stage.counts(lost=None)
