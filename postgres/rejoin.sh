@@ -25,6 +25,7 @@ begun=$data.rejoining lost=$data.lost
 written=$begun/data copy=$begun/copy own_files=$begun/settings
 settings=() # for `postgres`
 parted=     # set when a standby is treated as an old primary
+shared_place='' # a directory in which each of the two servers has a tablespace of its own
 seal_time=946684800 # fencing/lease_guard/seal.h
 unsaved='not saved, since the table was dropped, emptied or rewritten afterwards'
 fail() { echo "$*" >&2; exit 1; }
@@ -87,6 +88,7 @@ try_tablespaces() {
         link=$data/pg_tblspc/$id
         [ ! -L "$link" ] || place=$(readlink "$link")
         [[ $place != /* || -w $place ]] || fail "the directory $place of a tablespace is missing here: mount it, or create it for $(id -un)"
+        [[ -L $link || -z $(find "$data/pg_tblspc/" -maxdepth 1 -lname "$place" 2>/dev/null) ]] || shared_place=$place
         [[ $there = t || -z $(find "$link/" -type f ! -path '*/pgsql_tmp/*' ! -name 't[0-9]*' -print -quit 2>/dev/null) ]] ||
             fail "that server lacks the files of the tablespace in $place, and a rewind would delete them here: mount its volume there"
     done <<<"$spaces"
@@ -567,6 +569,18 @@ check_settings() {
     [ "$(setting hot_standby)" != off ] || grep -qs 'hot[-_]standby=' "$data/postmaster.opts" || fail "as a standby it would take no logins: set hot_standby = on"
 }
 
+# A standby does not start with a lower limit than its primary runs with. A value on the command line is known only to the start program.
+check_limits() {
+    local limits name theirs own
+    limits=$(at_primary "SELECT name, setting FROM pg_settings WHERE name IN ('max_connections', 'max_worker_processes', 'max_wal_senders',
+        'max_prepared_transactions', 'max_locks_per_transaction')") || exit 75
+    while IFS='|' read -r name theirs; do
+        ! grep -qs "${name//_/[-_]}=\|\"-N" "$data/postmaster.opts" || continue
+        own=$(setting "$name")
+        [ "${own:-$theirs}" -ge "$theirs" ] || fail "as a standby it needs $name = $theirs, but its next start has $own"
+    done <<<"$limits"
+}
+
 follow_primary() { # in DIRECTORY
     local name conninfo=${primary//\\/\\\\}
     if [ "$1" != "$data" ]; then
@@ -697,12 +711,13 @@ await_streaming() {
         [ $SECONDS -lt 900 ] || fail "it runs as a standby, and receives nothing: see its own log; if WAL 'has already been removed', make a new copy"
         sleep 0.5
     done
+    check_limits
     fail "the server has ended again: its own log has the reason"
 }
 
 # The start program may give up waiting while the server still replays.
 start_server() {
-    "$bin/pg_ctl" status -D "$data" >/dev/null || "${start[@]}" 8<&- 9>&- >&2 || "$bin/pg_ctl" status -D "$data" >/dev/null || exit 1
+    "$bin/pg_ctl" status -D "$data" >/dev/null || "${start[@]}" 8<&- 9>&- >&2 || "$bin/pg_ctl" status -D "$data" >/dev/null || { check_limits; exit 1; }
 }
 
 replay_waits_for() { at_standby "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'"; }
@@ -763,7 +778,7 @@ start_on_own_timeline() {
 is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.signal")" != "$seal_time" ]; }
 
 check_version
-[ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; exit; }
+[ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; check_limits; exit; }
 forget_needless_address
 ask_primary
 mkdir -p "$begun"
@@ -809,6 +824,7 @@ elif [ -d "$data" ]; then
     elif plan=$(rewind "$data" --dry-run 2>&1) || only_links_are_in_the_way "$plan"; then
         how=rewound
         if ! grep -q 'no rewind required' <<<"$plan"; then
+            [ -z "$shared_place" ] || fail "the two servers have different tablespaces in $shared_place, and pg_rewind would break off: make a new copy"
             move_aside
             rewind_keeping_wal
             if has_wal; then

@@ -513,7 +513,9 @@ class RejoinTest(Pair):
         run_as_account("touch", f"{self.old.data}/a file of ours")
         self.part()
         self.old.configure({"max_connections": "15"})  # the new primary has 20, and a standby needs as many
-        self.assertNotEqual(self.rejoin().returncode, 0)
+        failed = self.rejoin()
+        self.assertNotEqual(failed.returncode, 0)
+        self.assertIn("needs max_connections = 20, but its next start has 15", failed.stdout.splitlines()[-1])
         self.old.configure({"max_connections": "20"})
         done = self.rejoin()
         self.assertEqual(done.returncode, 0, done.stdout)

@@ -92,6 +92,16 @@ class TablespacesTest(Pair):
         os.remove(*glob.glob(f"{self.new.data}/pg_tblspc/*"))
         self.assertIn("mount its volume there", self.trial())
 
+    def test_a_tablespace_that_was_made_again_in_its_directory_stops_the_rewind_beforehand(self):
+        self.copy_to_the_standby()
+        self.part()
+        self.new.sql("DROP TABLESPACE space")
+        os.rename(self.here, f"{self.here}.old")  # the two servers share a file system here
+        run_as_account("mkdir", self.here)
+        self.new.sql(f"CREATE TABLESPACE space LOCATION '{self.here}'")
+        self.assertIn(f"different tablespaces in {self.here}", self.rejoin().stdout)
+        self.assertTrue(os.path.exists(f"{self.old.data}/PG_VERSION"))
+
     def test_a_trial_finds_a_directory_that_is_missing_here(self):
         self.copy_to_the_standby()
         shutil.rmtree(self.here)
