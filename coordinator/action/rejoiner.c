@@ -131,8 +131,9 @@ void rejoiner_look(struct rejoiner *r, enum rejoin_scope scope)
 /* --- the rejoin --- */
 
 /* The last line that the program printed is the reason. */
-static void last_line(const char *text, char *out, size_t capacity_bytes)
+void rejoiner_reason(const struct child_result *result, char *out, size_t capacity_bytes)
 {
+    const char *text = result->exit_code == EXIT_NO_ANSWER ? "that server does not answer" : result->errors;
     size_t end = strlen(text), begin;
 
     while (end > 0 && isspace((unsigned char)text[end - 1]))
@@ -151,7 +152,7 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
     r->child = NULL;
     if (ends(r))
         return;
-    last_line(result->errors, reason, sizeof reason);
+    rejoiner_reason(result, reason, sizeof reason);
     if (done)
         log_event(LOG_LEVEL_WARNING, "rejoined", "service=%s ms=%" PRId64 " what=%s", r->config.service,
                   result->duration_us / 1000, result->output);
@@ -216,7 +217,7 @@ static void on_tried(void *ctx, const struct child_result *result, const struct 
         return;
     r->flaw[0] = '\0';
     r->trial_due_us = clock_now_us();
-    last_line(result->errors, reason, sizeof reason);
+    rejoiner_reason(result, reason, sizeof reason);
     if (refused && r->refused) {
         text_set(r->flaw, sizeof r->flaw, "%s: %s", TEXT_SHORT(r->trial_host, 60), reason);
         r->trial_due_us += TRIAL_AGAIN_US;
@@ -229,9 +230,8 @@ static void on_tried(void *ctx, const struct child_result *result, const struct 
     r->refused = refused;
 }
 
-/* A site that the node's file does not let it follow is passed over. */
-void rejoiner_try(struct rejoiner *r, const struct service_config *service, site_id own, const char *slot,
-                  site_id primary)
+struct child *rejoiner_trial_begin(const struct rejoiner *r, const struct site_config *site, const char *slot,
+                                   child_cb done, void *ctx)
 {
     char stream[STREAM_MAX_BYTES];
     const char *argv[] = { r->program, r->config.data_dir, r->config.bin_dir, stream, r->config.local, slot, NULL };
@@ -239,24 +239,36 @@ void rejoiner_try(struct rejoiner *r, const struct service_config *service, site
     struct child_request request = { .argv = argv, .env = env, .t0_us = clock_now_us(), .deadline_ms = TRIAL_MS };
     struct error err;
 
+    if (login_at(r, site, stream, &err) != STATUS_OK)
+        return NULL;
+    for (uint32_t i = 0; i < r->config.start->variable_count; i++)
+        env[i] = r->config.start->environment[i];
+    return child_begin(r->config.loop, &r->config.child, &request, done, ctx);
+}
+
+/* A site that the node's file does not let it follow is passed over. */
+void rejoiner_try(struct rejoiner *r, const struct service_config *service, site_id own, const char *slot,
+                  site_id primary)
+{
+    int64_t now_us = clock_now_us();
+
     if (r->trial != NULL || r->child != NULL)
         return;
     if (r->trial_primary != primary && r->trial_primary != SITE_NONE) {
         r->flaw[0] = '\0';
-        r->trial_due_us = request.t0_us + TRIAL_AGAIN_US;
+        r->trial_due_us = now_us + TRIAL_AGAIN_US;
     }
     r->trial_primary = primary;
-    if (request.t0_us < r->trial_due_us)
+    if (now_us < r->trial_due_us)
         return;
-    r->trial_due_us = request.t0_us + TRIAL_AGAIN_US;
-    for (uint32_t i = 0; i < r->config.start->variable_count; i++)
-        env[i] = r->config.start->environment[i];
+    r->trial_due_us = now_us + TRIAL_AGAIN_US;
     for (unsigned i = 0; i < service->site_count; i++, r->trial_site++) {
         const struct site_config *site = &service->sites[r->trial_site % service->site_count];
 
-        if (site->site != own && site->site != primary && login_at(r, site, stream, &err) == STATUS_OK) {
+        if (site->site != own && site->site != primary)
+            r->trial = rejoiner_trial_begin(r, site, slot, on_tried, r);
+        if (r->trial != NULL) {
             text_set(r->trial_host, sizeof r->trial_host, "%s", site->host);
-            r->trial = child_begin(r->config.loop, &r->config.child, &request, on_tried, r);
             return;
         }
     }

@@ -42,6 +42,11 @@ void rejoiner_try(struct rejoiner *r, const struct service_config *service, site
                   site_id primary);
 /* Why the last such try failed, at which host; "": it did not. */
 const char *rejoiner_flaw(const struct rejoiner *r);
+/* One such try, now, whose result goes to `done` alone: exit code 0 has passed. NULL: the node's file does not let the server follow that site. */
+struct child *rejoiner_trial_begin(const struct rejoiner *r, const struct site_config *site, const char *slot,
+                                   child_cb done, void *ctx);
+/* Why coord-rejoin has ended with another code than 0. */
+void rejoiner_reason(const struct child_result *result, char *out, size_t capacity_bytes);
 /* Ends a running coord-rejoin; `rejoined` still fires. */
 void rejoiner_cancel(struct rejoiner *r);
 /* Ends what is under way; coordd resumes the rejoin after its next start. `closed` fires once, perhaps before this returns; `r` is gone then. */

@@ -65,7 +65,9 @@ struct step_env {
     /* Writes what is wrong with this node and how to fix it; "": nothing is. */
     void (*host_finding)(void *ctx, const char *service, char *out, size_t capacity_bytes);
     const char *(*rejoin_flaw)(void *ctx, service_id service); /* rejoiner_flaw() of its local server */
-    bool (*checks_dns_passed)(void *ctx, service_id service);  /* checks_dns_passed() as of now */
+    /* rejoiner_trial_begin() for the local server; `done` gets `a`. NULL also if it has no rejoiner. */
+    struct child *(*rejoin_trial)(void *ctx, struct attempt *a, const struct site_config *site, child_cb done);
+    bool (*checks_dns_passed)(void *ctx, service_id service); /* checks_dns_passed() as of now */
     /* plan_switch_off_objection() as of now. */
     const char *(*switch_off_objection)(void *ctx, const struct attempt *a);
     /* switchover_target_ready() as of now. */

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "action/rejoiner.h"
 #include "action/step_session.h"
 #include "action/steps.h"
 #include "base/text.h"
@@ -15,10 +16,12 @@
 #define SHORT_US (100 * INT64_C(1000))
 #define LONG_US (5 * INT64_C(1000000)) /* half of the time for which a switchover may refuse writes */
 
-struct prepare_step {
-    struct local_fence *check; /* NULL: it has ended, and `checkpoint` is under way */
+struct prepare_step { /* the first that is not NULL is under way */
+    struct local_fence *check;
+    struct child *trial;
     struct session *checkpoint;
     unsigned checkpoint_count;
+    bool cancelled; /* the trial may have passed a moment before */
 };
 
 static void end(struct attempt *a)
@@ -47,6 +50,44 @@ static void on_checkpoint(void *ctx, const struct session_result *result, const 
     end(a);
 }
 
+static void begin_checkpoints(struct attempt *a)
+{
+    struct prepare_step *p = a->self;
+
+    step_waits(a, "CHECKPOINT at %s", a->site_name);
+    p->checkpoint = checkpoint_begin(step_session(a, on_checkpoint));
+}
+
+static bool must_rejoin(const struct attempt *a)
+{
+    return service_config_needs_rejoin(&a->config) || a->unattended;
+}
+
+/* Of a service with two sites. */
+static const struct site_config *other_site(const struct attempt *a)
+{
+    return &a->config.sites[a->config.sites[0].site == a->site ? 1 : 0];
+}
+
+static void on_tried(void *ctx, const struct child_result *result, const struct error *err)
+{
+    struct attempt *a = ctx;
+    struct prepare_step *p = a->self;
+    char reason[ERROR_TEXT_MAX];
+
+    p->trial = NULL;
+    if (err == NULL && result->exit_code == 0 && !p->cancelled) {
+        begin_checkpoints(a);
+        return;
+    }
+    rejoiner_reason(result, reason, sizeof reason);
+    step_failed(a, "this server could not follow %s: %s", TEXT_SHORT(other_site(a)->host, 40),
+                err != NULL    ? err->text
+                : p->cancelled ? "cancelled"
+                               : reason);
+    end(a);
+}
+
 static void on_checked(void *ctx, const struct fence_result *result, const struct error *err)
 {
     struct attempt *a = ctx;
@@ -59,14 +100,19 @@ static void on_checked(void *ctx, const struct fence_result *result, const struc
         end(a);
         return;
     }
-    step_waits(a, "CHECKPOINT at %s", a->site_name);
-    p->checkpoint = checkpoint_begin(step_session(a, on_checkpoint));
+    /* A person often changes a setting just before a move, so the trial of ten minutes ago will not do. */
+    if (must_rejoin(a) && a->config.site_count == 2)
+        p->trial = a->env->rejoin_trial(a->env->ctx, a, other_site(a), on_tried);
+    if (p->trial != NULL)
+        step_waits(a, "the check that the server of %s could follow the new primary", a->site_name);
+    else
+        begin_checkpoints(a);
 }
 
 /* This node can make its server a standby of the only other site. False: the attempt has failed and ended. */
 static bool can_follow(struct attempt *a)
 {
-    const struct site_config *target = &a->config.sites[a->config.sites[0].site == a->site ? 1 : 0];
+    const struct site_config *target = other_site(a);
     char stream[2000];
     struct error err;
 
@@ -105,12 +151,7 @@ static void begin(struct attempt *a)
             a->node_name);
         return;
     }
-    request.must_rejoin = service_config_needs_rejoin(&a->config) || a->unattended;
-    /* With more sites, the flaw may concern another than the target. */
-    if (request.must_rejoin && a->config.site_count == 2 && a->env->rejoin_flaw(a->env->ctx, a->service)[0] != '\0') {
-        step_end_failed(a, "this server could not follow %s", a->env->rejoin_flaw(a->env->ctx, a->service));
-        return;
-    }
+    request.must_rejoin = must_rejoin(a);
     request.data_dir = a->local->data_dir;
     request.bin_dir = a->local->bin_dir;
     request.guard_socket = a->local->guard_socket;
@@ -123,8 +164,11 @@ static void cancel(struct attempt *a)
 {
     struct prepare_step *p = a->self;
 
+    p->cancelled = true;
     if (p->check != NULL)
         local_fence_cancel(p->check);
+    else if (p->trial != NULL)
+        child_cancel(p->trial);
     else
         session_cancel(p->checkpoint);
 }

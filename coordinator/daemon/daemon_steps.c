@@ -1,6 +1,7 @@
 /* What the steps may ask of the node while they run (struct step_env). */
 #include "daemon/daemon.h"
 
+#include "core/partner.h"
 #include "core/plan.h"
 #include "core/switchover.h"
 
@@ -46,6 +47,15 @@ static const char *rejoin_flaw(void *ctx, service_id service)
     return guard != NULL && guard->rejoiner != NULL ? rejoiner_flaw(guard->rejoiner) : "";
 }
 
+static struct child *rejoin_trial(void *ctx, struct attempt *a, const struct site_config *site, child_cb done)
+{
+    const struct daemon_guard *guard = daemon_guard_of(ctx, a->service);
+    char slot[NAME_MAX_BYTES];
+
+    partner_slot(((struct daemon *)ctx)->node.state, a->site, slot);
+    return guard != NULL && guard->rejoiner != NULL ? rejoiner_trial_begin(guard->rejoiner, site, slot, done, a) : NULL;
+}
+
 static void host_finding(void *ctx, const char *service, char *out, size_t capacity_bytes)
 {
     api_host_finding(((struct daemon *)ctx)->api, service, out, capacity_bytes);
@@ -76,5 +86,6 @@ struct step_env daemon_step_env(struct daemon *d, const char *supervise_path)
                               .checks_dns_passed = dns_is_checked,
                               .guard_lsn = guard_lsn,
                               .rejoin_flaw = rejoin_flaw,
+                              .rejoin_trial = rejoin_trial,
                               .last_primary_lsn = last_primary_lsn };
 }

@@ -252,3 +252,15 @@ def a_restore_to_an_earlier_time_is_not_undone_by_a_failover(stage: Stage) -> No
     lab.a.kill()
     stage.await_health("critical", "is not moved: the primary went back")
     stage.expect(lab.server("site-b").in_recovery(), "site-b is not promoted")
+
+
+@scenario(restarts=True, rejoins=True)
+def a_limit_that_was_lowered_a_moment_ago_stops_a_sync_switchover(stage: Stage) -> None:
+    lab, server = stage.lab, stage.lab.server("site-a")
+    lab.replicate("sync")
+    server.execute("ALTER SYSTEM SET max_connections = 50")
+    stage.expect("its next start has 50" in stage.ctl_refused("site-c", "switchover", "site-b"), "the switchover is refused")
+    server.execute("ALTER SYSTEM RESET max_connections")
+    lab.node("site-c").ctl_text("switchover", "site-b", timeout_s=60)
+    stage.moved()
+    stage.counts(lost=0)

@@ -53,6 +53,15 @@ static const char *rejoin_flaw(void *ctx, service_id service)
     return "";
 }
 
+static struct child *rejoin_trial(void *ctx, struct attempt *a, const struct site_config *site, child_cb done)
+{
+    (void)ctx;
+    (void)a;
+    (void)site;
+    (void)done;
+    return NULL;
+}
+
 static void host_finding(void *ctx, const char *service, char *out, size_t capacity_bytes)
 {
     (void)ctx;
@@ -332,6 +341,7 @@ struct rig_node *make_node(node_id self, const struct local_server *local, uint3
                                      .promotion_objection = objects_to_promotion,
                                      .host_finding = host_finding,
                                      .rejoin_flaw = rejoin_flaw,
+                                     .rejoin_trial = rejoin_trial,
                                      .guard_lsn = guard_lsn,
                                      .last_primary_lsn = last_primary_lsn };
 
