@@ -246,7 +246,15 @@ struct child *rejoiner_trial_begin(const struct rejoiner *r, const struct site_c
     return child_begin(r->config.loop, &r->config.child, &request, done, ctx);
 }
 
-/* A site that the node's file does not let it follow is passed over. */
+static bool has_host(const struct service_config *service, const char *host)
+{
+    for (unsigned i = 0; i < service->site_count; i++)
+        if (text_equal(service->sites[i].host, host))
+            return true;
+    return false;
+}
+
+/* A site that the node's file does not let it follow is passed over, unless that leaves a primary with none. */
 void rejoiner_try(struct rejoiner *r, const struct service_config *service, site_id own, const char *slot,
                   site_id primary)
 {
@@ -259,20 +267,24 @@ void rejoiner_try(struct rejoiner *r, const struct service_config *service, site
         r->trial_due_us = now_us + TRIAL_AGAIN_US;
     }
     r->trial_primary = primary;
-    if (now_us < r->trial_due_us)
+    if (now_us < r->trial_due_us && (r->trial_host[0] == '\0' || has_host(service, r->trial_host)))
         return;
+    r->trial_host[0] = '\0';
     r->trial_due_us = now_us + TRIAL_AGAIN_US;
     for (unsigned i = 0; i < service->site_count; i++, r->trial_site++) {
         const struct site_config *site = &service->sites[r->trial_site % service->site_count];
 
-        if (site->site != own && site->site != primary)
-            r->trial = rejoiner_trial_begin(r, site, slot, on_tried, r);
-        if (r->trial != NULL) {
-            text_set(r->trial_host, sizeof r->trial_host, "%s", site->host);
+        if (site->site == own || site->site == primary)
+            continue;
+        text_set(r->trial_host, sizeof r->trial_host, "%s", site->host);
+        r->trial = rejoiner_trial_begin(r, site, slot, on_tried, r);
+        if (r->trial != NULL)
             return;
-        }
     }
     r->flaw[0] = '\0';
+    if (own == primary && r->trial_host[0] != '\0')
+        text_set(r->flaw, sizeof r->flaw, "%s: add that host to rejoin: in the node's file, and restart coordd",
+                 TEXT_SHORT(r->trial_host, 60));
 }
 
 const char *rejoiner_flaw(const struct rejoiner *r)

@@ -264,3 +264,11 @@ def a_limit_that_was_lowered_a_moment_ago_stops_a_sync_switchover(stage: Stage) 
     lab.node("site-c").ctl_text("switchover", "site-b", timeout_s=60)
     stage.moved()
     stage.counts(lost=0)
+
+
+@scenario(suite="on-call", restarts=True, rejoins=True)
+def a_new_host_that_rejoin_does_not_list_is_told(stage: Stage) -> None:
+    lab = stage.lab
+    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace(f"host: {lab.b.address}", "host: 127.0.0.1"), encoding="utf-8")
+    lab.node("site-c").ctl_text("apply", "-f", str(lab.services_file), "--force=address")
+    lab.until(lambda: "could not follow 127.0.0.1: add that host" in lab.node("site-a").ctl_text("status"), 30, "a warning")
