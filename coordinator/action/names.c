@@ -312,7 +312,8 @@ static void conclude(struct names_look *l)
         w->silent_looks = 0;
     else if (w->silent_looks < SILENT_LOOKS)
         w->silent_looks++;
-    l->view.wrong = l->long_ttl || w->silent_looks == SILENT_LOOKS || (l->elsewhere && clock_now_us() >= w->spread_us);
+    l->view.astray = l->elsewhere && clock_now_us() >= w->spread_us;
+    l->view.wrong = l->long_ttl || w->silent_looks == SILENT_LOOKS || l->view.astray;
     w->view = l->view;
     if (w->view.wrong && !was_wrong)
         log_event(LOG_LEVEL_WARNING, "names_wrong", "service=%s reason=%s fix=%s", l->service, w->view.text,

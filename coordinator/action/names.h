@@ -23,6 +23,7 @@ struct names_config {
 
 struct names_view {
     bool wrong;     /* clients are, or after a move would be, sent to the wrong place for long */
+    bool astray;    /* they are now */
     char text[400]; /* "app.example.org is 192.0.2.10 at 4 of 4 authorities, ttl 60"; "": nothing is known */
     char fix[200];
 };

@@ -486,11 +486,11 @@ static void judge_service(const struct state *s, service_id service, const struc
         api_judge_unheard_holder(s, svc, out);
     if (out->health != API_CRITICAL)
         judge_application(s, svc, out);
-    if (out->health == API_OK && promises->trouble[0] != '\0') {
+    if (out->health == API_OK && promises->trouble[0] != '\0')
         api_say(out, API_WARNING, "%s", promises->trouble);
-    }
-    if (out->health == API_OK && promises->names != NULL && promises->names->wrong) {
-        /* the database is well, and clients are sent to another place */
+    /* After a failover there is always a warning, which must not hide that clients are sent to another place. */
+    if (promises->names != NULL && promises->names->wrong &&
+        (out->health == API_OK || (out->health == API_WARNING && promises->names->astray && service_enforced(svc)))) {
         api_say(out, API_WARNING, "%s", promises->names->text);
         api_way_out(out, "%s", promises->names->fix);
         return;

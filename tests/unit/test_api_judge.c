@@ -434,6 +434,11 @@ TEST_ON(a_name_that_leads_elsewhere_is_told_before_it_is_needed, struct core *k)
     assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
     assert_string_equal(judge_with(k, &seen)->summary, view.text);
     assert_string_equal(judge_with(k, &seen)->way_out, view.fix);
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_string_not_equal(judge_with(k, &seen)->summary, view.text);
+    view.astray = true;
+    assert_string_equal(judge_with(k, &seen)->summary, view.text);
+    assert_accepted(core_heard(k, NODE_B, true), k);
     core_lose_a(k);
     assert_string_not_equal(judge_with(k, &seen)->summary, view.text); /* there is worse news */
 }
