@@ -87,6 +87,18 @@ static bool changes_who_may_take_over(const struct service *svc, const struct se
            !(next->replication == REPLICATION_DEGRADABLE && lease_live(&svc->lease));
 }
 
+/* Only the probes' open sessions show that this primary writes, and such a change makes every node log in anew. */
+static bool ends_last_sessions(const struct state *s, const struct service *svc, const struct service_config *next)
+{
+    const struct site_config *was = service_config_site(&svc->config, svc->primary),
+                             *is = service_config_site(next, svc->primary);
+
+    return was != NULL && is != NULL && service_enforced(svc) && next->mode == MODE_AUTO &&
+           (next->timing.probe_timeout_ms > svc->config.timing.probe_timeout_ms ||
+            !text_equal(was->health_url, is->health_url)) &&
+           verdict_no_logins(s, svc) && standby_primary_writes(s, svc);
+}
+
 /* NULL if the service's configuration may be replaced by `next` now (NULL: removed). Else why not. */
 static const char *change_refused(const struct state *s, const struct service *svc, const struct service_config *next)
 {
@@ -105,6 +117,9 @@ static const char *change_refused(const struct state *s, const struct service *s
     objection = first_lease_objection(s, svc, next, svc->armed, svc->paused);
     if (objection != NULL)
         return objection;
+    if (ends_last_sessions(s, svc, next))
+        return "the primary answers no login, so a new probe_timeout or health would start a failover: coordctl pause "
+               "first";
     if (misleads_teardown(svc, next))
         return "drill-isolated cannot change before its drill is torn down (coordctl drill status)";
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)
@@ -303,14 +318,14 @@ static service_id place_for(const struct state *s, const char *name)
 }
 
 /* Step `a` of `now` has become `b` of `next`, and would do something else at `site`. A corrected address or health page concerns only the steps that read it:
- * a flush or a restore must not run again. */
+ * a flush or a restore must not run again. Nor does it take back a skip: a person may have done that step by hand. */
 static bool is_mended(const struct service_config *now, const struct takeover_step *a,
-                      const struct service_config *next, const struct takeover_step *b, site_id site)
+                      const struct service_config *next, const struct takeover_step *b, site_id site, bool skipped)
 {
     const struct site_config *was = service_config_site(now, site), *is = service_config_site(next, site);
     bool moved = !text_equal(was->publish_address, is->publish_address) || !text_equal(was->health_url, is->health_url);
 
-    return (moved && b->reads_site) || !text_equal(a->action, b->action) || !text_equal(a->with, b->with);
+    return (moved && b->reads_site && !skipped) || !text_equal(a->action, b->action) || !text_equal(a->with, b->with);
 }
 
 /* Steps whose keys were corrected begin anew, even if they had succeeded. A running attempt is given up; its node sees that in the state. A change of `approve`
@@ -323,7 +338,8 @@ static void begin_mended_steps(struct state *s, struct service *svc, const struc
         struct step_run *run = &svc->operation.runs[i];
         const struct takeover_step *a = service_config_step(now, run->takeover);
         const struct takeover_step *b = service_config_step(next, run->takeover);
-        bool mended = is_mended(now, a, next, b, svc->operation.to);
+        bool mended = is_mended(now, a, next, b, svc->operation.to,
+                                run->state == RUN_SKIPPED && phrase_is(&run->detail, PHRASE_SKIPPED));
 
         if (run->step != STEP_TAKEOVER ||
             !(mended || (run->state == RUN_PENDING && run_tries(run) == 0 && a->approve != b->approve)))
@@ -339,7 +355,7 @@ static bool has_ended(const struct service *svc, const struct service_config *ne
     for (unsigned i = 0; i < svc->config.takeover_count; i++)
         if (text_equal(svc->config.takeover[i].name, step->name))
             return (svc->takeover_owed & (1u << i)) == 0 &&
-                   !is_mended(&svc->config, &svc->config.takeover[i], next, step, svc->primary);
+                   !is_mended(&svc->config, &svc->config.takeover[i], next, step, svc->primary, false);
     return false;
 }
 

@@ -108,6 +108,14 @@ static struct sentence say(const char *facts, char word[WORD_MAX_BYTES])
     return out;
 }
 
+bool phrase_is(const struct phrase *p, enum phrase_kind kind)
+{
+    char word[WORD_MAX_BYTES];
+
+    (void)say(p->facts, word);
+    return text_equal(word, rows[kind].word);
+}
+
 struct sentence phrase_say(struct phrase p)
 {
     char word[WORD_MAX_BYTES];

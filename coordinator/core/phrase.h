@@ -41,6 +41,7 @@ struct phrase phrase_of_obstacle(enum obstacle obstacle, const char *site);
 struct phrase phrase_quote(const char *text);
 void phrase_put(char *reason, size_t capacity_bytes, struct phrase p);
 bool phrase_given(const struct phrase *p);
+bool phrase_is(const struct phrase *p, enum phrase_kind kind);
 struct sentence phrase_say(struct phrase p);
 
 /* What the sentence of an event has beyond that of a phrase. */

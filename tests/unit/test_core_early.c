@@ -71,7 +71,10 @@ TEST_ON(a_corrected_address_repeats_the_step_that_points_dns, struct core *k)
     assert_accepted(core_step(k, STEP_DNS, A), k);
     text_set(config.sites[0].publish_address, ADDRESS_MAX_BYTES, "192.0.2.7");
     assert_accepted(core_configure(k, &config), k);
-    assert_accepted(core_assign(k, STEP_DNS, A), k);
+    assert_accepted(core_assign(k, STEP_DNS, A) && core_skip(k, "dns"), k);
+    text_set(config.sites[0].publish_address, ADDRESS_MAX_BYTES, "192.0.2.8");
+    assert_accepted(core_configure(k, &config), k);
+    assert_refused(core_assign(k, STEP_DNS, A), k); /* a person's skip stands */
 }
 
 TEST_ON(a_corrected_page_or_action_repeats_the_step_and_another_correction_does_not, struct core *k)
