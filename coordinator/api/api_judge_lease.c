@@ -250,7 +250,7 @@ static void judge_stand_in(const struct state *s, const struct service *svc, sit
 {
     const char *rival = state_site_name(s, site), *primary = state_site_name(s, svc->primary), *name = svc->config.name;
 
-    if (svc->views[site].forgotten) {
+    if (svc->views[site].forgotten_epoch > svc->lease.epoch) {
         api_say(out, API_CRITICAL,
                 "the cluster has forgotten a move to %s (was a node's directory restored?): the old primary %s gets no "
                 "lease until you choose between them",

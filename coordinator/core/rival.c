@@ -43,9 +43,10 @@ bool rival_may_be_forgotten(const struct state *s, const struct service *svc)
     return svc->primary != SITE_NONE && service_lease_predates_recovery(s, svc);
 }
 
-bool rival_had_later_lease(const struct service *svc, const struct opinion *o)
+bool rival_had_later_lease(const struct service *svc, site_id site, const struct opinion *o)
 {
-    return o->later_epoch > svc->lease.epoch && mark_branched(&svc->mark, o->later_timeline);
+    return o->later_epoch > svc->lease.epoch && o->later_epoch > svc->views[site].forgotten_epoch &&
+           mark_branched(&svc->mark, o->later_timeline);
 }
 
 bool rival_is_orphaned(const struct state *s, const struct service *svc, site_id site)
@@ -90,17 +91,21 @@ static void note(struct state *s, service_id service, site_id site, uint32_t tim
     }
 }
 
-/* The next epoch must be above the forgotten one, which the guards and DNS remember. */
-static void note_forgotten(struct state *s, service_id service, site_id site)
+/* A primary that has served for long has writes of its own, and is not closed later for the same news.
+ * The next epoch must be above the forgotten one, which the guards and DNS remember. */
+static void note_forgotten(struct state *s, service_id service, site_id site, bool serves)
 {
     struct service *svc = &s->services[service];
     struct site_view *view = &svc->views[site];
 
     for (const struct opinion *o = view->opinions; o < view->opinions + NODES_MAX; o++) {
-        if (!rival_had_later_lease(svc, o) || !stands_in(s, svc, o->later_timeline))
+        if (!rival_had_later_lease(svc, site, o))
             continue;
-        note(s, service, site, o->later_timeline);
-        view->forgotten = true;
+        if (stands_in(s, svc, o->later_timeline))
+            note(s, service, site, o->later_timeline);
+        else if (!serves)
+            continue;
+        view->forgotten_epoch = o->later_epoch;
         mark_seen(&svc->mark, o->later_timeline);
         if (o->later_epoch > s->epoch_counter && o->later_epoch - s->epoch_counter < FORGOTTEN_EPOCHS_MAX)
             s->epoch_counter = o->later_epoch;
@@ -123,6 +128,8 @@ void rival_on_opinion(struct state *s, const struct command_opinion *in, const s
         note(s, in->service, in->site, now->glass_timeline);
     else if (own && now->role == ROLE_STANDBY && now->word == OPINION_UP)
         view->rival = view->stands_in = false;
+    if (own && now->streaming)
+        view->forgotten_epoch = 0;
 }
 
 void rival_follow(struct state *s, service_id service)
@@ -145,9 +152,8 @@ void rival_follow(struct state *s, service_id service)
             note(s, service, site, service_own_opinion(s, svc, site)->later_timeline);
         else if (serves || site == svc->primary)
             view->rival = false;
-        view->forgotten = view->forgotten && view->stands_in;
         if (site != svc->primary)
-            note_forgotten(s, service, site);
+            note_forgotten(s, service, site, serves);
     }
 }
 
@@ -169,10 +175,13 @@ site_id rival_open_besides(const struct state *s, const struct service *svc, sit
 
 site_id rival_stand_in(const struct service *svc)
 {
+    site_id found = SITE_NONE;
+
     for (site_id site = 0; site < SITES_MAX; site++)
-        if (svc->views[site].stands_in)
-            return site;
-    return SITE_NONE;
+        if (svc->views[site].stands_in &&
+            (found == SITE_NONE || svc->views[site].forgotten_epoch > svc->views[found].forgotten_epoch))
+            found = site;
+    return found;
 }
 
 site_id rival_open_stand_in(const struct state *s, const struct service *svc)

@@ -23,12 +23,12 @@ bool rival_primary_is_away(const struct service *svc, int64_t now_ms);
 /* Each gives SITE_NONE if there is none. `target` is left out, and may be SITE_NONE. */
 site_id rival_besides(const struct service *svc, site_id target);
 site_id rival_open_besides(const struct state *s, const struct service *svc, site_id target);
-site_id rival_stand_in(const struct service *svc);
+site_id rival_stand_in(const struct service *svc); /* of several, the one with the latest forgotten lease */
 site_id rival_open_stand_in(const struct state *s, const struct service *svc);
 /* No lease was granted since a forced recovery, which may have forgotten any move. Timelines do not tell: a person may have gone back to an old primary. */
 bool rival_may_be_forgotten(const struct state *s, const struct service *svc);
-/* The opinion shows a promotion that this log does not hold. */
-bool rival_had_later_lease(const struct service *svc, const struct opinion *o);
+/* The opinion shows a promotion that this log does not hold, and has not taken note of. */
+bool rival_had_later_lease(const struct service *svc, site_id site, const struct opinion *o);
 /* After a forced recovery, the site's server is out of recovery, and has no node that would close its guard. */
 bool rival_is_orphaned(const struct state *s, const struct service *svc, site_id site);
 /* A node that is heard says that the site's server takes writes without a lease, or it is orphaned. */

@@ -73,7 +73,7 @@ bool node_finds_stand_in(const struct node *n, service_id service)
         const struct opinion *found = &n->services[service].found[at->site];
 
         if (at->site != svc->primary &&
-            (mark_branched(&svc->mark, found->glass_timeline) || rival_had_later_lease(svc, found)))
+            (mark_branched(&svc->mark, found->glass_timeline) || rival_had_later_lease(svc, at->site, found)))
             return true;
     }
     return rival_stand_in(svc) != SITE_NONE;

@@ -446,7 +446,7 @@ BY_STAND_IN = {
     'later_lease_ignored': Mutant(
         'a node renews although its own probe finds the canary of a forgotten epoch',
         (
-            ('coordinator/node/node_lease.c', '|| rival_had_later_lease(svc, found)', ''),
+            ('coordinator/node/node_lease.c', '|| rival_had_later_lease(svc, at->site, found)', ''),
         )),
     'promise_beside_a_stand_in': Mutant(
         'a node promises although its probe finds a stand-in',

@@ -279,3 +279,19 @@ TEST(a_forgotten_move_keeps_the_primary_closed_and_a_promotion_by_mistake_does_n
         end(w);
     }
 }
+
+TEST(a_primary_that_has_served_beside_a_forgotten_move_opens_again_after_an_absence)
+{
+    struct world *w = begin(1, 2, 3);
+
+    site_start(w, 2);
+    simnode_crash(w->nodes[1]);
+    server_promote(&service(w)->servers[1], 0);
+    service(w)->servers[1].wal.canary_epoch += 3;
+    world_run(w, AWAY_US);
+    site_kill(w, 0);
+    world_run(w, AWAY_US);
+    site_start(w, 0);
+    EXPECT(w, !stays_closed(w, 4 * TTL_US) && !reported(w));
+    end(w);
+}

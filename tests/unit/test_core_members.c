@@ -2,6 +2,7 @@
 #include "core_leader_fixture.h"
 
 #include "core/membership.h"
+#include "core/rival.h"
 
 AROUND_EACH_TEST(leader_setup, core_teardown);
 
@@ -527,8 +528,14 @@ TEST_ON(a_canary_of_a_forgotten_epoch_makes_a_stand_in, struct core *k)
     k->state.now_ms += 20000;
     assert_false(finds_canary_at_b(k, epoch, 2));     /* promoted by hand, or the node is behind */
     assert_false(finds_canary_at_b(k, epoch + 5, 1)); /* an old primary from the time of another cluster */
-    assert_true(finds_canary_at_b(k, epoch + 5, 2) && app->views[B].forgotten);
+    assert_true(finds_canary_at_b(k, epoch + 5, 2));
     assert_true(finds_canary_at_b(k, epoch + GENERATION_EPOCHS, 4));
     assert_int_equal(k->state.epoch_counter, epoch + 5);
     assert_int_equal(app->mark.newest_timeline, 4);
+    app->views[C].stands_in = true;
+    assert_int_equal(rival_stand_in(app), B);
+    app->views[C].forgotten_epoch = app->views[B].forgotten_epoch + 1;
+    assert_int_equal(rival_stand_in(app), C);
+    app->views[B].stands_in = false; /* a person has chosen the primary */
+    assert_false(finds_canary_at_b(k, 0, 0) || finds_canary_at_b(k, epoch + GENERATION_EPOCHS, 4));
 }
