@@ -320,6 +320,7 @@ static void on_put_off(uv_timer_t *timer)
     line_step(timer->data);
 }
 
+/* A read's lock_timeout also ends a login, which is then tried again for the rest of the look's time. */
 static void on_connected(void *ctx, const char *sqlstate, const struct error *err)
 {
     struct line *line = ctx;
@@ -328,7 +329,7 @@ static void on_connected(void *ctx, const char *sqlstate, const struct error *er
         login_pace_spent(line->probe->pace, pg_login_us(line->pg));
     if (err != NULL && err->status == STATUS_FULL)
         on_put_off(&line->timer);
-    else if (err != NULL)
+    else if (err != NULL && (line->probe->kind == POSTGRES_CANARY || !text_equal(sqlstate, LOCK_NOT_AVAILABLE)))
         line_failed(line, sqlstate, err);
     else
         line_step(line);

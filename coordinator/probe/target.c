@@ -544,7 +544,7 @@ const char *target_blind(const struct target *t)
     if (t->read_no_canary)
         return "the table coord.canary is locked, missing or closed to its role, so neither commits nor lag are "
                "tested: "
-               "correct dbname and user in the services file, or repeat the end of setup.sql at the primary";
+               "end the lock, correct dbname and user, or repeat the end of setup.sql at the primary";
     return t->wrote_nothing ? t->said[LOOK_CANARY] : NULL;
 }
 
