@@ -488,9 +488,9 @@ static void judge_service(const struct state *s, service_id service, const struc
         judge_application(s, svc, out);
     if (out->health == API_OK && promises->trouble[0] != '\0')
         api_say(out, API_WARNING, "%s", promises->trouble);
-    /* After a failover there is always a warning, which must not hide that clients are sent to another place. */
-    if (promises->names != NULL && promises->names->wrong &&
-        (out->health == API_OK || (out->health == API_WARNING && promises->names->astray && service_enforced(svc)))) {
+    if (out->health == API_WARNING && promises->names != NULL && promises->names->astray)
+        text_add(out->summary, sizeof out->summary, "; and DNS leads elsewhere (docs/runbook.md)");
+    if (out->health == API_OK && promises->names != NULL && promises->names->wrong) {
         api_say(out, API_WARNING, "%s", promises->names->text);
         api_way_out(out, "%s", promises->names->fix);
         return;

@@ -435,9 +435,10 @@ TEST_ON(a_name_that_leads_elsewhere_is_told_before_it_is_needed, struct core *k)
     assert_string_equal(judge_with(k, &seen)->summary, view.text);
     assert_string_equal(judge_with(k, &seen)->way_out, view.fix);
     assert_accepted(core_heard(k, NODE_B, false), k);
-    assert_string_not_equal(judge_with(k, &seen)->summary, view.text);
+    assert_null(strstr(judge_with(k, &seen)->summary, "DNS"));
     view.astray = true;
-    assert_string_equal(judge_with(k, &seen)->summary, view.text);
+    assert_says(judge_with(k, &seen)->summary, "no automatic failover");
+    assert_says(judge_with(k, &seen)->summary, "DNS leads elsewhere");
     assert_accepted(core_heard(k, NODE_B, true), k);
     core_lose_a(k);
     assert_string_not_equal(judge_with(k, &seen)->summary, view.text); /* there is worse news */
