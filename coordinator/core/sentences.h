@@ -123,7 +123,7 @@
     X(PHRASE_LATER_PRIMARY, "later_primary", "{site} is on a later timeline than the primary, and may have newer writes: compare the two before you make either a standby") \
     X(PHRASE_OLD_PRIMARY, "old_primary", "{site} still runs as an old primary; to make it a standby again: docs/rejoin.md") \
     X(PHRASE_WAS_OLD_PRIMARY, "was_old_primary", "{site} was last seen as an old primary; to make it a standby again: docs/rejoin.md") \
-    X(PHRASE_NO_STANDBY, "no_standby", "no standby answers at {site} ({role}, {opinion}): start PostgreSQL there as a standby") \
+    X(PHRASE_NO_STANDBY, "no_standby", "no standby answers at {site} ({role}, {opinion}): start PostgreSQL there as a standby; if it runs: docs/runbook.md") \
     X(PHRASE_NO_OPINION, "no_opinion", "nothing is known yet of the server at {site}: try again in a few seconds. If it stays so, coordd there logs why (event=look_tells_nothing)") \
     X(PHRASE_NOT_ARMED, "not_armed", "it was never armed: coordctl arm {service}") \
     X(PHRASE_PAUSED, "paused", "it is paused [{left_ms} longer, ]{why} (coordctl resume {service})") \
@@ -222,7 +222,7 @@
     X(PHRASE_WAIT_CANARY, "wait_canary", "the first acknowledged write at the target") \
     X(PHRASE_WAIT_TAKEOVER, "wait_takeover", "the action to succeed") \
     X(PHRASE_WAIT_RECONNECT, "wait_reconnect", "the standby's WAL receiver to be allowed again") \
-    X(PHRASE_WAIT_PREPARE, "wait_prepare", "a checkpoint at the old primary, which takes writes until it is done") \
+    X(PHRASE_WAIT_PREPARE, "wait_prepare", "checks and a checkpoint at the old primary, which takes writes meanwhile") \
     X(PHRASE_WAIT_MAKE_CLONE, "wait_make_clone", "a clone of the standby to be copied and promoted") \
     X(PHRASE_WAIT_DROP_CLONE, "wait_drop_clone", "the clone to be removed") \
     X(PHRASE_WAIT_REMOVE, "wait_remove", "the removal of what a step of the drill has made") \

@@ -23,13 +23,23 @@ static const char *flaw_in(const struct pg_result *result)
     return result->row_count == 1 && result->cells[0][0] != NULL ? result->cells[0][0] : "";
 }
 
+/* What holds these queries up, usually a lock on a catalog, would hold up a promotion too. */
+static void end_test(struct daemon_guard *guard, const struct error *err)
+{
+    guard->query_timeouts = err != NULL && err->status == STATUS_TIMED_OUT ? guard->query_timeouts + 1 : 0;
+    if (guard->query_timeouts >= LOGIN_FAILURES)
+        text_set(guard->flaw, sizeof guard->flaw,
+                 "coordd's queries get no answer in time; look for a lock on a catalog in pg_locks");
+    pg_close(guard->login);
+}
+
 static void on_names_flaw(void *ctx, const struct pg_result *result, const struct error *err)
 {
     struct daemon_guard *guard = ctx;
 
     if (err == NULL)
         text_set(guard->names_flaw, sizeof guard->names_flaw, "%s", flaw_in(result));
-    pg_close(guard->login);
+    end_test(guard, err);
 }
 
 /* A flaw is only a warning. An obstacle cannot be overridden, and such a server is still worth promoting when the primary is gone. */
@@ -46,7 +56,7 @@ static void on_flaw(void *ctx, const struct pg_result *result, const struct erro
     if (err == NULL && guard->login_slot[0] != '\0')
         pg_query_begin(guard->login, standby_names_flaw_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_names_flaw, guard);
     else
-        pg_close(guard->login);
+        end_test(guard, err);
 }
 
 static void on_remark(void *ctx, const struct pg_result *result, const struct error *err)
@@ -55,7 +65,7 @@ static void on_remark(void *ctx, const struct pg_result *result, const struct er
     const char *slot = guard->login_slot;
 
     if (err != NULL && !text_equal(result->sqlstate, PG_NO_PRIVILEGE)) {
-        pg_close(guard->login);
+        end_test(guard, err);
         return;
     }
     if (err == NULL)
@@ -72,7 +82,7 @@ static void on_rights(void *ctx, const struct pg_result *result, const struct er
     struct daemon_guard *guard = ctx;
 
     if (err != NULL || flaw_in(result)[0] == '\0') {
-        pg_close(guard->login);
+        end_test(guard, err);
         return;
     }
     guard->login_found = obstacle_from_word(flaw_in(result));

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import time
 
-from lab.postgres import PORT, psycopg2
+from lab.postgres import BIN, PORT, USER, psycopg2
 from tests.e2e.scenario import Stage, scenario
 
 
@@ -90,11 +90,28 @@ def a_site_cut_off_alive_is_replaced_and_stays_closed_when_healed(stage: Stage) 
 
 @scenario()
 def a_primary_that_dies_while_it_locks_the_canary_is_replaced(stage: Stage) -> None:
-    """As in the middle of `vacuumdb --all --full`. Only the promotion releases that lock at the standby."""
+    """As in the middle of a VACUUM FULL of that table. Only the promotion releases that lock at the standby."""
     lab = stage.lab
     session = psycopg2.connect(host=str(lab.server("site-a").run_dir), port=PORT, user="postgres", dbname="coord")
     session.cursor().execute("LOCK coord.canary; SELECT pg_switch_wal()")
     lab.until(lambda: lab.server("site-b").execute("SELECT 1 FROM pg_locks WHERE mode = 'AccessExclusiveLock'"), 10, "the lock at site-b")
     lab.a.kill()
+    stage.moved()
+    stage.counts(lost=None)
+
+
+@scenario(suite="on-call")
+def a_catalog_lock_at_the_standby_is_told_and_has_a_way_out(stage: Stage) -> None:
+    """docs/runbook.md, "A standby that runs and does not answer"."""
+    lab, standby, node = stage.lab, stage.lab.server("site-b"), stage.lab.node("site-b")
+    session = psycopg2.connect(host=str(lab.server("site-a").run_dir), port=PORT, user="postgres", dbname="app")
+    session.cursor().execute("LOCK pg_parameter_acl")
+    lab.until(lambda: "look for a lock on a catalog" in node.ctl_text("status"), 45, "a warning")
+    lab.until(lambda: not standby.execute("SELECT 1 FROM pg_locks WHERE NOT granted"), 15, "no session left waiting")
+    lab.with_nothing_under_way(lab.a.kill)
+    stage.await_health("critical", "no answer in time")
+    lab.processes.run([f"{BIN}/pg_ctl", "promote", "-D", str(standby.data_dir)], user=USER)
+    node.ctl_text("abort", str(node.service()["operation"]["id"]), "--reason", "a lock")
+    lab.until(lambda: node.ctl_text("promote", "site-b", "--force=standby,ready", "--reason", "a lock", "--confirm", "app"), 60, "the promotion")
     stage.moved()
     stage.counts(lost=None)
