@@ -88,7 +88,7 @@ def a_site_cut_off_alive_is_replaced_and_stays_closed_when_healed(stage: Stage) 
     stage.expect_writes(counted.lost <= len(late), f"only writes of the cut-off site are lost: {counted.lost} of {len(late)}")
 
 
-@scenario()
+@scenario(timing={"ttl": "6s"})  # a quicker failover may be over before the standby has failed its probes
 def a_primary_that_dies_while_it_locks_the_canary_is_replaced(stage: Stage) -> None:
     """As in the middle of a VACUUM FULL of that table. Only the promotion releases that lock at the standby."""
     lab = stage.lab
