@@ -87,18 +87,6 @@ static bool changes_who_may_take_over(const struct service *svc, const struct se
            !(next->replication == REPLICATION_DEGRADABLE && lease_live(&svc->lease));
 }
 
-/* Only the probes' open sessions show that this primary writes, and such a change makes every node log in anew. */
-static bool ends_last_sessions(const struct state *s, const struct service *svc, const struct service_config *next)
-{
-    const struct site_config *was = service_config_site(&svc->config, svc->primary),
-                             *is = service_config_site(next, svc->primary);
-
-    return was != NULL && is != NULL && service_enforced(svc) && next->mode == MODE_AUTO &&
-           (next->timing.probe_timeout_ms > svc->config.timing.probe_timeout_ms ||
-            !text_equal(was->health_url, is->health_url)) &&
-           verdict_no_logins(s, svc) && standby_primary_writes(s, svc);
-}
-
 /* NULL if the service's configuration may be replaced by `next` now (NULL: removed). Else why not. */
 static const char *change_refused(const struct state *s, const struct service *svc, const struct service_config *next)
 {
@@ -117,9 +105,6 @@ static const char *change_refused(const struct state *s, const struct service *s
     objection = first_lease_objection(s, svc, next, svc->armed, svc->paused);
     if (objection != NULL)
         return objection;
-    if (ends_last_sessions(s, svc, next))
-        return "the primary answers no login, so a new probe_timeout or health would start a failover: coordctl pause "
-               "first";
     if (misleads_teardown(svc, next))
         return "drill-isolated cannot change before its drill is torn down (coordctl drill status)";
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)

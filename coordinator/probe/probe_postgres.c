@@ -27,6 +27,7 @@
 /* A role may change its own defaults, and the change outlives a stolen password. */
 #define PROBE_OPTIONS PG_OWN_OPTIONS " -c local_preload_libraries= -c role=none"
 #define LOCK_NOT_AVAILABLE "55P03"
+#define LOCK_SHARE 3 /* a read waits for a lock for a third of its time, so it can ask again without the canary table */
 #define PLAIN_READS 8 /* reads without the canary table before it is looked for again */
 
 struct queued_look {
@@ -335,6 +336,33 @@ static void on_connected(void *ctx, const char *sqlstate, const struct error *er
         line_step(line);
 }
 
+static void on_timeouts_set(void *ctx, const struct pg_result *result, const struct error *err)
+{
+    struct line *line = ctx;
+
+    if (err != NULL && result->sqlstate[0] == '\0') {
+        line_failed(line, "", err);
+        return;
+    }
+    if (err != NULL) /* the role may lack the right, and a login sets them too */
+        pg_close(line->pg);
+    line_step(line);
+}
+
+/* After apply has changed probe_timeout. The session is kept: while logins hang, only it shows that the server works. Its socket keeps the old
+ * tcp_user_timeout; if that breaks it too early, the look goes on over a new connection. */
+static void set_timeouts(struct line *line)
+{
+    char statement_ms[12], lock_ms[12];
+    const char *params[2] = { statement_ms, line->probe->kind != POSTGRES_CANARY ? lock_ms : NULL };
+
+    line->timeout_ms = line->queue->timeout_ms;
+    text_set(statement_ms, sizeof statement_ms, "%" PRIu32, line->timeout_ms);
+    text_set(lock_ms, sizeof lock_ms, "%" PRIu32, line->timeout_ms / LOCK_SHARE);
+    pg_query_begin(line->pg, "SELECT set_config('statement_timeout', $1, false), set_config('lock_timeout', $2, false)",
+                   params, 2, allow_ms(line), on_timeouts_set, line);
+}
+
 /* statement_timeout ends a hanging statement at the server too, where it would hold a connection and, for the canary, a row lock. */
 static void connect_begin(struct line *line)
 {
@@ -349,8 +377,8 @@ static void connect_begin(struct line *line)
     (void)snprintf(line->options, sizeof line->options, PROBE_OPTIONS " -c statement_timeout=%" PRIu32 "%s", timeout_ms,
                    p->kind == POSTGRES_CANARY && !p->as_client ? " -c synchronous_commit=local -c coord.canary=on"
                                                                : "");
-    if (p->kind != POSTGRES_CANARY) /* leaves time to ask again without the canary table */
-        text_add(line->options, sizeof line->options, " -c lock_timeout=%" PRIu32, timeout_ms / 3);
+    if (p->kind != POSTGRES_CANARY)
+        text_add(line->options, sizeof line->options, " -c lock_timeout=%" PRIu32, timeout_ms / LOCK_SHARE);
     line->reused = false;
     line->timeout_ms = timeout_ms;
     pg_connect_begin(line->pg, conninfo, line->options, allow_ms(line), on_connected, line);
@@ -401,12 +429,10 @@ static void line_step(struct line *line)
         line_step(line);
     } else if (is_late(line)) {
         await(line);
-    } else if (pg_is_open(line->pg) && line->queue->timeout_ms <= line->timeout_ms) {
+    } else if (pg_is_open(line->pg) && line->queue->timeout_ms == line->timeout_ms) {
         ask(line);
-    } else if (pg_is_open(
-                   line->pg)) { /* apply has raised probe_timeout, and the server would still cancel by the old one */
-        pg_close(line->pg);
-        line_step(line);
+    } else if (pg_is_open(line->pg)) {
+        set_timeouts(line);
     } else if (clock_now_us() < line->probe->put_off_us) {
         ASSERT(uv_timer_start(&line->timer, on_put_off, 0, 0) == 0);
     } else {

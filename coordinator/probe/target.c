@@ -78,18 +78,14 @@ static const char *site_name(const struct target *t)
     return state_site_name(state_of(t), t->sight.site);
 }
 
-static bool same_place(const struct site_config *a, const struct site_config *b)
-{
-    return record_equal(&postgres_record, a, b) && text_equal(a->health_url, b->health_url);
-}
-
 /* Does the service still have the place that the probes were made for? The prober closes a target only some time after the entry was applied, and
  * timers and answers come in between. */
 static bool is_current(const struct target *t, const struct service *svc)
 {
     const struct site_config *place = svc->present ? service_config_site(&svc->config, t->sight.site) : NULL;
 
-    return place != NULL && text_equal(svc->config.name, t->service_name) && same_place(place, &t->place);
+    return place != NULL && text_equal(svc->config.name, t->service_name) &&
+           record_equal(&postgres_record, place, &t->place);
 }
 
 static void handle_closed(void *ctx)
@@ -110,15 +106,13 @@ static void on_timer_closed(uv_handle_t *handle)
     handle_closed(handle->data);
 }
 
-static void probes_close(struct target *t)
+static void probe_close(struct target *t, enum look look)
 {
-    for (unsigned i = 0; i < LOOK_COUNT; i++) {
-        struct probe *probe = t->probes[i];
+    struct probe *probe = t->probes[look];
 
-        t->probes[i] = NULL;
-        if (probe != NULL)
-            probe->close(probe, handle_closed, t);
-    }
+    t->probes[look] = NULL;
+    if (probe != NULL)
+        probe->close(probe, handle_closed, t);
 }
 
 /* --- log lines and reports --- */
@@ -350,13 +344,12 @@ static struct probe *probe_create(const struct target *t, enum look look)
     return probe_postgres_create(config->loop, &postgres);
 }
 
-static void probes_create(struct target *t)
+static void probe_replace(struct target *t, enum look look)
 {
-    for (unsigned i = 0; i < LOOK_COUNT; i++) {
-        t->probes[i] = probe_create(t, (enum look)i);
-        if (t->probes[i] != NULL)
-            t->handles_open++;
-    }
+    probe_close(t, look);
+    t->probes[look] = probe_create(t, look);
+    if (t->probes[look] != NULL)
+        t->handles_open++;
 }
 
 /* False: the login cannot be built, and that was logged. */
@@ -379,8 +372,8 @@ static bool locate(struct target *t, const struct resolve_result *result)
         (void)text_copy(t->address, sizeof t->address, address);
         (void)text_copy(t->conninfo, sizeof t->conninfo, conninfo);
         t->in_vain = false;
-        probes_close(t);
-        probes_create(t);
+        for (enum look look = 0; look < LOOK_COUNT; look++)
+            probe_replace(t, look);
     }
     explicit_bzero(conninfo, sizeof conninfo);
     return true;
@@ -504,8 +497,23 @@ void target_close(struct target *t)
     t->closing = true;
     if (t->resolving != NULL)
         resolve_cancel(t->resolving);
-    probes_close(t);
+    for (enum look look = 0; look < LOOK_COUNT; look++)
+        probe_close(t, look);
     uv_close((uv_handle_t *)&t->timer, on_timer_closed);
+}
+
+/* The sessions at the database are kept: while logins hang, only they show that it works. */
+static void follow_health_url(struct target *t, const char *url)
+{
+    if (text_equal(url, t->place.health_url))
+        return;
+    text_set(t->place.health_url, sizeof t->place.health_url, "%s", url);
+    if (t->conninfo[0] != '\0')
+        probe_replace(t, LOOK_HTTP);
+    observer_forget(&t->sight.observer, LOOK_HTTP);
+    t->said[LOOK_HTTP][0] = '\0';
+    t->http_us = 0;
+    report(t);
 }
 
 bool target_follows(struct target *t, const struct service *svc)
@@ -516,6 +524,7 @@ bool target_follows(struct target *t, const struct service *svc)
         return false;
     if (interval_ms != t->interval_ms)
         start_turns(t, interval_ms);
+    follow_health_url(t, service_config_site(&svc->config, t->sight.site)->health_url);
     return true;
 }
 
@@ -543,8 +552,7 @@ const char *target_blind(const struct target *t)
         return t->said[LOOK_READ_FRESH];
     if (t->read_no_canary)
         return "the table coord.canary is locked, missing or closed to its role, so neither commits nor lag are "
-               "tested: "
-               "end the lock, correct dbname and user, or repeat the end of setup.sql at the primary";
+               "tested: end the lock, correct dbname and user, or repeat the end of setup.sql at the primary";
     return t->wrote_nothing ? t->said[LOOK_CANARY] : NULL;
 }
 

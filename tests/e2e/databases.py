@@ -99,8 +99,8 @@ def a_client_that_locks_catalogs_moves_nothing(stage: Stage) -> None:
     reader, _ = lock_catalog(server, "postgres", "pg_authid", "pg_roles")  # all databases share this one
     stage.await_health("critical", "answers no new client")
     changed = stage.lab.work / "changed.yaml"
-    changed.write_text(stage.lab.services_file.read_text(encoding="utf-8").replace("/health", "/health?new"), encoding="utf-8")
-    stage.expect("would start a failover" in stage.ctl_refused("site-c", "apply", "-f", str(changed)), "a change that ends coord's sessions is refused")
+    changed.write_text(stage.lab.services_file.read_text(encoding="utf-8").replace("/health", "/./health") + "    timing: { probe_timeout: 1500ms }\n", encoding="utf-8")
+    stage.lab.node("site-c").ctl_text("apply", "-f", str(changed))  # coord's sessions must outlast both changes
     time.sleep(PATIENCE_S)
     reader.close()
     stage.await_health("ok", "site-b is ready")

@@ -233,6 +233,38 @@ TEST(a_raised_timeout_counts_on_a_kept_connection)
     close_probe(probe);
 }
 
+TEST(a_lowered_timeout_shortens_the_wait_for_a_lock_without_a_login)
+{
+    struct probe *probe = probe_of(POSTGRES_READ, server.tcp_conninfo);
+    PGconn *locker = PQconnectdb(server.socket_conninfo);
+    struct seen seen;
+
+    expect(look(probe, PATIENCE_MS), PROBE_OK);
+    (void)pg_server_sql(&server, "ALTER ROLE coord NOLOGIN");
+    PQclear(PQexec(locker, "BEGIN; LOCK coord.canary"));
+    seen = look(probe, PATIENCE_MS / 4);
+    PQfinish(locker);
+    (void)pg_server_sql(&server, "ALTER ROLE coord LOGIN");
+    expect(seen, PROBE_OK);
+    assert_true(seen.view.no_canary);
+    close_probe(probe);
+}
+
+TEST(a_role_that_may_not_set_its_timeouts_logs_in_with_them)
+{
+    struct probe *probe = probe_of(POSTGRES_READ, server.tcp_conninfo);
+    struct seen seen;
+
+    expect(look(probe, PATIENCE_MS), PROBE_OK);
+    (void)pg_server_sql(&server, "REVOKE EXECUTE ON FUNCTION set_config FROM PUBLIC; ALTER ROLE coord NOLOGIN");
+    seen = look(probe, 2 * PATIENCE_MS);
+    (void)pg_server_sql(&server, "ALTER ROLE coord LOGIN");
+    assert_string_equal(seen.view.sqlstate, "28000");
+    expect(look(probe, 2 * PATIENCE_MS), PROBE_OK);
+    (void)pg_server_sql(&server, "GRANT EXECUTE ON FUNCTION set_config TO PUBLIC");
+    close_probe(probe);
+}
+
 TEST(a_broken_kept_connection_is_renewed_within_the_look)
 {
     struct probe *probe = probe_of(POSTGRES_READ, server.tcp_conninfo);

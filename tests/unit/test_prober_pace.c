@@ -157,6 +157,24 @@ TEST(with_many_services_an_application_is_asked_less_often_if_that_needs_tls)
     assert_int_equal(looks_in(10, LOOK_HTTP), 10);
 }
 
+TEST(a_new_health_page_ends_the_old_ones_failure_and_costs_no_login)
+{
+    struct fake *page, *canary;
+
+    begin();
+    page = probe_of(0, LOOK_HTTP);
+    canary = probe_of(0, LOOK_CANARY);
+    while (prober_sight(w->prober, 0, 0)->observer.looks[LOOK_HTTP].is != LOOK_FAILED) {
+        (void)uv_run(&w->loop, UV_RUN_ONCE);
+        answer(page, PROBE_FAILED, NULL);
+    }
+    text_set(site(0)->health_url, sizeof site(0)->health_url, "http://192.0.2.1/ready");
+    apply_config();
+    assert_true(page->closed && !canary->closed);
+    assert_non_null(probe_of(0, LOOK_HTTP));
+    assert_int_equal(prober_sight(w->prober, 0, 0)->observer.looks[LOOK_HTTP].is, LOOK_NEUTRAL);
+}
+
 TEST(of_a_thousand_logins_a_few_are_made_at_once_and_the_others_get_turns)
 {
     struct login_pace pace = { 0 };
