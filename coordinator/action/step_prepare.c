@@ -7,6 +7,7 @@
 #include "action/rejoiner.h"
 #include "action/step_session.h"
 #include "action/steps.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "fencing/local_fence.h"
 #include "postgres/checkpoint.h"
@@ -63,10 +64,13 @@ static bool must_rejoin(const struct attempt *a)
     return service_config_needs_rejoin(&a->config) || a->unattended;
 }
 
-/* Of a service with two sites. */
-static const struct site_config *other_site(const struct attempt *a)
+/* A switchover has its target from the start, and no site is removed while it runs. */
+static const struct site_config *target_of(const struct attempt *a)
 {
-    return &a->config.sites[a->config.sites[0].site == a->site ? 1 : 0];
+    const struct site_config *target = service_config_site(&a->config, a->to);
+
+    ASSERT(target != NULL);
+    return target;
 }
 
 static void on_tried(void *ctx, const struct child_result *result, const struct error *err)
@@ -81,7 +85,7 @@ static void on_tried(void *ctx, const struct child_result *result, const struct 
         return;
     }
     rejoiner_reason(result, reason, sizeof reason);
-    step_failed(a, "this server could not follow %s: %s", TEXT_SHORT(other_site(a)->host, 40),
+    step_failed(a, "this server could not follow %s: %s", TEXT_SHORT(target_of(a)->host, 40),
                 err != NULL    ? err->text
                 : p->cancelled ? "cancelled"
                                : reason);
@@ -101,31 +105,31 @@ static void on_checked(void *ctx, const struct fence_result *result, const struc
         return;
     }
     /* A person often changes a setting just before a move, so the trial of ten minutes ago will not do. */
-    if (must_rejoin(a) && a->config.site_count == 2)
-        p->trial = a->env->rejoin_trial(a->env->ctx, a, other_site(a), on_tried);
+    if (must_rejoin(a))
+        p->trial = a->env->rejoin_trial(a->env->ctx, a, target_of(a), on_tried);
     if (p->trial != NULL)
         step_waits(a, "the check that the server of %s could follow the new primary", a->site_name);
     else
         begin_checkpoints(a);
 }
 
-/* This node can make its server a standby of the only other site. False: the attempt has failed and ended. */
+/* This node can make its server a standby after the move. False: the attempt has failed and ended. */
 static bool can_follow(struct attempt *a)
 {
-    const struct site_config *target = other_site(a);
+    bool sync = service_config_needs_rejoin(&a->config);
+    const char *harm = sync ? "the new primary would take no writes without a standby"
+                            : "nobody would make this server a standby after a scheduled move";
+    const struct site_config *target = target_of(a);
     char stream[2000];
     struct error err;
 
     if (a->local->rejoin[0] == '\0')
-        step_end_failed(a,
-                        "the new primary would take no writes without a standby: add rejoin: to the file of node %s, "
-                        "or set replication: sync_degradable",
-                        a->node_name);
+        step_end_failed(a, "%s: add rejoin: to the file of node %s%s", harm, a->node_name,
+                        sync ? ", or set replication: sync_degradable" : "");
     else if (pg_conninfo_follow(a->local->rejoin, target->host, NULL, target->port, NULL, stream, sizeof stream,
                                 &err) == STATUS_REFUSED)
-        step_end_failed(
-            a, "the new primary would take no writes without a standby: add %s to the hosts of rejoin: at node %s",
-            TEXT_SHORT(target->host, 60), a->node_name);
+        step_end_failed(a, "%s: add %s to the hosts of rejoin: at node %s", harm, TEXT_SHORT(target->host, 60),
+                        a->node_name);
     else
         return true;
     return false;
@@ -143,14 +147,8 @@ static void begin(struct attempt *a)
                         a->node_name);
         return;
     }
-    if (service_config_needs_rejoin(&a->config) && !can_follow(a))
+    if (must_rejoin(a) && !can_follow(a))
         return;
-    if (a->unattended && a->local->rejoin[0] == '\0') {
-        step_end_failed(
-            a, "nobody would make this server a standby after a scheduled move: add rejoin: to the file of node %s",
-            a->node_name);
-        return;
-    }
     request.must_rejoin = must_rejoin(a);
     request.data_dir = a->local->data_dir;
     request.bin_dir = a->local->bin_dir;

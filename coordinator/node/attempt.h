@@ -24,6 +24,7 @@ struct attempt {
     epoch_t epoch;     /* of the run: goes with every outside effect */
     epoch_t old_epoch; /* the one that the operation ends */
     site_id site;
+    site_id to; /* of the operation */
     char site_name[NAME_MAX_BYTES];
     char primary_name[NAME_MAX_BYTES];
     char node_name[NAME_MAX_BYTES];

@@ -195,6 +195,7 @@ static void fill(struct attempt *a, const struct state *s, const struct service 
     a->epoch = run->epoch;
     a->old_epoch = svc->operation.old_epoch;
     a->site = run->site;
+    a->to = svc->operation.to;
     (void)text_copy(a->site_name, sizeof a->site_name, state_site_name(s, run->site));
     (void)text_copy(a->node_name, sizeof a->node_name, state_node_name(s, a->runner->self));
     a->enforced = service_enforced(svc);

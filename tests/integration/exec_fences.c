@@ -182,6 +182,7 @@ void the_target_receives_what_the_old_primary_wrote(void **state)
     state_now.services[0].drill =
         (struct drill){ .scheduled = true, .phase = DRILL_LEAVES, .operation = operation()->id };
     must_fail(node_a, STEP_PREPARE, SITE_A, "after a scheduled move: add rejoin:");
+    prepare_needs_the_target_in_rejoin();
     state_now.services[0].drill = (struct drill){ 0 };
     assert_detail(must_succeed(node_a, STEP_PREPARE, SITE_A), "the last checkpoint took");
     begin_after_fence(node_b, STEP_RECEIVE, lsn);
