@@ -107,7 +107,9 @@ static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
     guard->glass_broken = a->glass_broken;
     guard->lsn = a->guard.holding.lsn;
     a->guard.directory = guard->own_directory;
-    a->guard.login = daemon_volume_fails(guard) ? OBSTACLE_VOLUME : guard->login_found;
+    a->guard.login = daemon_volume_fails(guard) ? OBSTACLE_VOLUME
+                     : guard->login_unreached   ? OBSTACLE_LOGIN
+                                                : guard->login_found;
     if (guard->rejoiner != NULL && rejoiner_runs(guard->rejoiner))
         a->guard.obstacle = OBSTACLE_REJOINS; /* the node forgets that when the service is removed and added again */
     guard_answered(a, &a->guard, NULL);

@@ -118,7 +118,7 @@ static bool keeps_out(const char *sqlstate, const struct error *err)
     static const char authorization[] = "28", no_such_database[] = "3D";
 
     if (err->status != STATUS_REFUSED)
-        return err->status == STATUS_INVALID || err->status == STATUS_UNREACHABLE;
+        return err->status == STATUS_INVALID;
     return strncmp(sqlstate, authorization, 2) == 0 || strncmp(sqlstate, no_such_database, 2) == 0 ||
            text_equal(sqlstate, PG_NO_PRIVILEGE);
 }
@@ -130,13 +130,14 @@ static void on_login(void *ctx, const char *sqlstate, const struct error *err)
     const char *service = local->service;
 
     guard->login_failures = err == NULL || text_equal(sqlstate, STARTS_OR_STOPS) ? 0 : guard->login_failures + 1;
+    guard->login_unreached = err != NULL && err->status == STATUS_UNREACHABLE;
     if (err == NULL)
         guard->login_look = data_dir_job_begin(
             &guard->daemon->loop, &(struct data_dir_order){ DATA_DIR_HOLDS, .pid = pg_backend(guard->login) },
             local->data_dir, on_backend, guard);
     else if (keeps_out(sqlstate, err))
         guard->login_found = OBSTACLE_LOGIN;
-    else if (guard->login_failures < LOGIN_FAILURES)
+    else if (!guard->login_unreached && guard->login_failures < LOGIN_FAILURES)
         return;
     if (guard->login_failures >= LOGIN_FAILURES) /* also beside the obstacle, which says nothing of a primary */
         text_set(guard->flaw, sizeof guard->flaw, "coordd cannot log in by conninfo under local: (%s)", err->text);

@@ -156,6 +156,19 @@ def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) ->
     await_obstacle(stage, "site-b", "PostgreSQL does not let coordd in")
 
 
+@scenario(suite="on-call")
+def a_standby_that_was_away_and_is_slow_is_not_said_to_refuse_the_login(stage: Stage) -> None:
+    standby, witness = stage.lab.server("site-b"), stage.lab.node("site-c")
+    socket = standby.run_dir / f".s.PGSQL.{PORT}"
+    standby.execute("ALTER SYSTEM SET pre_auth_delay = 3")
+    standby.execute("SELECT pg_reload_conf()")
+    away = socket.rename(socket.with_name("away"))
+    await_obstacle(stage, "site-b", "PostgreSQL does not let coordd in")
+    away.rename(socket)
+    stage.lab.until(lambda: "let coordd in" not in str(witness.service()["sites"]), 30, "the end of the obstacle")
+    stage.expect(witness.service()["health"] != "ok", "status still warns of the slow server")
+
+
 @scenario()
 def a_standby_that_could_not_be_severed_is_told(stage: Stage) -> None:
     """ALTER SYSTEM does not override the command line, so the WAL receiver would go on waiting for a frozen primary."""
