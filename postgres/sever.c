@@ -102,7 +102,11 @@ static enum status look(struct sever *v)
 {
     struct session *s = &v->session;
 
-    if (v->slot[0] != '\0' && (!session_flag(s, IN_RECOVERY) || !text_equal(v->slot, session_cell(s, SLOT))))
+    if (v->slot[0] != '\0' && !session_flag(s, IN_RECOVERY))
+        return error_set(&s->err, STATUS_FAILED,
+                         "this server is no standby any more: if you promoted it, coordctl abort this move, and "
+                         "coordctl promote its site");
+    if (v->slot[0] != '\0' && !text_equal(v->slot, session_cell(s, SLOT)))
         return error_set(&s->err, STATUS_FAILED,
                          "this server is not the standby that confirmed the writes, which has primary_slot_name = '%s'",
                          v->slot);

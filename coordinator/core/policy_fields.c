@@ -16,9 +16,9 @@ static const struct field postgres_fields[] = {
           .help = "The role that probes and writes the canary. A role other than coord must also be listed in "
                   "lease_guard.admin_roles: an old primary accepts no other logins."),
     FIELD(site_config, dbname, "dbname", TEXT, .fallback = "coord",
-          .help = "The database that setup.sql has made for coord; the same at all sites. No client's role may be able "
-                  "to connect to it: "
-                  "any session there can lock PostgreSQL's catalogs, and the server then looks dead."),
+          .help =
+              "The database that setup.sql has made for coord; the same at all sites. No client's role may be able "
+              "to connect to it: any session there can lock PostgreSQL's catalogs, and the server then looks dead."),
     FIELD(site_config, password, "password", TEXT, .shape = &shape_name,
           .hint = "where it is stands in each node's file, under secrets: - { name: postgres, from: \"file:/PATH\", "
                   "for: [ \"HOST\" ] }; here write password: postgres",

@@ -38,7 +38,7 @@ TEST_ON(a_gate_that_says_no_is_named_with_its_reason, struct core *k)
     assert_accepted(core_ready(k, B, false), k);
     core_lose_a(k);
     assert_refused(core_start(k, OPERATION_FAILOVER, B, BIT(GATE_READY)), k); /* nobody overrides for the leader */
-    core_expect_reason(k, "gate ready of app: site-b lagged by more than 10 s");
+    core_expect_reason(k, "gate ready of app: site-b lagged by more than max_lag (now 10 s");
     assert_int_equal(k->outcome.value, BIT(GATE_READY));
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, BIT(GATE_READY)), k);
     assert_int_equal(core_operation(k)->overrides, BIT(GATE_READY));
