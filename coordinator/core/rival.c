@@ -112,6 +112,14 @@ static void note_forgotten(struct state *s, service_id service, site_id site, bo
     }
 }
 
+/* The server was rebuilt. What a node saw there before it died must not make it a stand-in again. */
+static void forget_later_lease(struct site_view *view)
+{
+    view->forgotten_epoch = 0;
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        view->opinions[i].later_epoch = 0;
+}
+
 /* A node that has just started is not heard yet, and its report counts all the same. */
 void rival_on_opinion(struct state *s, const struct command_opinion *in, const struct opinion *last)
 {
@@ -129,7 +137,7 @@ void rival_on_opinion(struct state *s, const struct command_opinion *in, const s
     else if (own && now->role == ROLE_STANDBY && now->word == OPINION_UP)
         view->rival = view->stands_in = false;
     if (own && now->streaming)
-        view->forgotten_epoch = 0;
+        forget_later_lease(view);
 }
 
 void rival_follow(struct state *s, service_id service)

@@ -149,6 +149,22 @@ static void receive_says_what_is_missing(uint64_t received_lsn, bool stalled)
                     999 * received_lsn);
 }
 
+static void prepare_ends_a_trial_that_hangs(struct rig_node *node)
+{
+    trial_argv = (const char *const[]){ "sleep", "3600", NULL };
+    operation()->run_count = 1;
+    operation()->runs[0] = (struct step_run){
+        .step = STEP_PREPARE, .site = SITE_A, .state = RUN_ASSIGNED, .attempt = 1, .node = NODE_A, .epoch = OLD_EPOCH
+    };
+    submitted = false;
+    for (follow(node); strstr(node->runner.attempts->waits_for, "could follow") == NULL;)
+        turn(node);
+    node->runner.attempts->deadline_ms = 0;
+    assert_false(result_of(node)->ok);
+    assert_detail(&last.result, "could follow the new primary");
+    trial_argv = NULL;
+}
+
 static void prepare_needs_the_target_in_rejoin(void)
 {
     char *host = state_now.services[0].config.sites[SITE_B].host;
@@ -161,6 +177,7 @@ static void prepare_needs_the_target_in_rejoin(void)
     must_fail(node, STEP_PREPARE, SITE_A, "add 10.2.0.5 to the hosts of rejoin:");
     text(host, HOST_MAX_BYTES, "b.example");
     (void)must_succeed(node, STEP_PREPARE, SITE_A);
+    prepare_ends_a_trial_that_hangs(node);
     host[0] = '\0';
     close_node(node);
 }

@@ -26,6 +26,7 @@ char guard_b[200], key_reference[220];
 uint64_t primary_lsn;
 struct command_step_result last;
 bool submitted;
+const char *const *trial_argv;
 
 static struct resolver *resolver;
 static struct http_client *http;
@@ -55,11 +56,11 @@ static const char *rejoin_flaw(void *ctx, service_id service)
 
 static struct child *rejoin_trial(void *ctx, struct attempt *a, const struct site_config *site, child_cb done)
 {
+    const struct child_request request = { .argv = trial_argv, .t0_us = a->t0_us, .deadline_ms = 3600000 };
+
     (void)ctx;
-    (void)a;
-    (void)site;
-    (void)done;
-    return NULL;
+    assert_int_equal(site->site, SITE_B);
+    return trial_argv != NULL ? child_begin(a->env->loop, &a->env->child, &request, done, a) : NULL;
 }
 
 static void host_finding(void *ctx, const char *service, char *out, size_t capacity_bytes)

@@ -28,8 +28,9 @@ extern char guard_b[200], key_reference[220];
 extern uint64_t primary_lsn;            /* what the prober of both nodes saw last */
 extern struct command_step_result last; /* what was submitted */
 extern bool submitted;
-extern int64_t stalled_us; /* each attempt seems to have begun so long ago */
-extern bool leaderless;    /* no node knows a leader */
+extern const char *const *trial_argv; /* stands in for the trial of a rejoin; NULL: none is made */
+extern int64_t stalled_us;            /* each attempt seems to have begun so long ago */
+extern bool leaderless;               /* no node knows a leader */
 
 /* For cmocka_run_group_tests. */
 int exec_rig_open(void **state);

@@ -127,14 +127,14 @@ TEST(before_a_disaster_a_wrong_address_and_a_long_ttl_are_told)
     assert_false(seen->wrong);
     publish(&bind_server, OLD, 3600);
     seen = look();
-    assert_true(seen->wrong);
+    assert_true(seen->wrong && !seen->astray);
     assert_string_equal(seen->text,
                         NAME " is " OLD " at 2 of 2 authorities, ttl 3600, not 5: after a move clients go to the "
                              "old site for so long");
     assert_string_equal(seen->fix, "coordctl takeover app");
     publish(&bind_server, "198.51.100.7", 5);
     seen = look();
-    assert_true(seen->wrong);
+    assert_true(seen->wrong && seen->astray);
     assert_non_null(strstr(seen->text, NAME " is 198.51.100.7 ttl 5 at 127.0.0.1:"));
     assert_non_null(strstr(seen->text, ", not " OLD " (site-a)"));
     assert_string_equal(seen->fix, "coordctl takeover app; or correct `address` of site-a in the services file");

@@ -265,6 +265,24 @@ TEST(a_role_that_may_not_set_its_timeouts_logs_in_with_them)
     close_probe(probe);
 }
 
+TEST(a_login_that_meets_a_lock_is_tried_again_within_the_look)
+{
+    struct probe *probe = probe_of(POSTGRES_FRESH, server.tcp_conninfo);
+    struct seen seen;
+    char conninfo[512];
+    PGconn *locker;
+
+    (void)snprintf(conninfo, sizeof conninfo, "%s user=postgres", server.socket_conninfo);
+    locker = PQconnectdb(conninfo);
+    PQclear(PQexec(locker, "BEGIN; LOCK pg_db_role_setting")); /* a login reads it after its options */
+    assert_int_equal(PQtransactionStatus(locker), PQTRANS_INTRANS);
+    assert_true(PQsendQuery(locker, "SELECT pg_sleep(4); COMMIT")); /* longer than a third of the look */
+    seen = look(probe, 10000);
+    PQfinish(locker);
+    expect(seen, PROBE_OK);
+    close_probe(probe);
+}
+
 TEST(a_broken_kept_connection_is_renewed_within_the_look)
 {
     struct probe *probe = probe_of(POSTGRES_READ, server.tcp_conninfo);

@@ -538,4 +538,11 @@ TEST_ON(a_canary_of_a_forgotten_epoch_makes_a_stand_in, struct core *k)
     assert_int_equal(rival_stand_in(app), C);
     app->views[B].stands_in = false; /* a person has chosen the primary */
     assert_false(finds_canary_at_b(k, 0, 0) || finds_canary_at_b(k, epoch + GENERATION_EPOCHS, 4));
+    app->views[B].executor = NODE_B;
+    core_command(k, COMMAND_OPINION)->opinion = (struct command_opinion){
+        NODE_B, app->config_version, 0, B, { .word = OPINION_UP, .role = ROLE_STANDBY, .streaming = true }
+    };
+    assert_accepted(core_apply(k), k);
+    assert_int_equal(app->views[B].forgotten_epoch, 0); /* it was rebuilt */
+    assert_false(app->views[B].stands_in);
 }
