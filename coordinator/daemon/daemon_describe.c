@@ -97,7 +97,7 @@ static const struct daemon_guard *asked_guard(struct daemon *d, service_id servi
     const struct state *s = d->node.state;
     const struct daemon_guard *guard = daemon_guard_of(d, service);
 
-    if (guard == NULL || service_config_site(&s->services[service].config, state_site(s, d->config->site)) == NULL)
+    if (guard == NULL || service_config_site(&s->services[service].config, node_site(&d->node)) == NULL)
         return NULL;
     return guard;
 }
@@ -106,14 +106,14 @@ static bool leads_with_partner(const struct daemon *d, service_id service)
 {
     const struct service *svc = &d->node.state->services[service];
 
-    return partner_wanted(svc) && svc->primary == state_site(d->node.state, d->config->site);
+    return partner_wanted(svc) && svc->primary == node_site(&d->node);
 }
 
 /* Of a server that is silent or a standby, the log knows more than the guard's last answer. describe_trouble() still names the file. */
 static bool glass_comes_first(const struct daemon *d, const struct daemon_guard *guard, service_id service)
 {
     const struct state *s = d->node.state;
-    site_id own = state_site(s, d->config->site);
+    site_id own = node_site(&d->node);
 
     if (!guard->glass_broken || own == SITE_NONE || !node_knows_leader(&d->node))
         return guard->glass_broken;
@@ -174,7 +174,7 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
 {
     const char *name = d->node.state->services[service].config.name;
     const struct daemon_guard *guard = asked_guard(d, service);
-    site_id own = state_site(d->node.state, d->config->site);
+    site_id own = node_site(&d->node);
     const char *secret = prober_secret_flaw(d->prober, service);
     char unlike[ERROR_TEXT_MAX];
 
@@ -203,8 +203,7 @@ static void describe_lease(void *ctx, service_id service, struct api_promises *o
     api_describe_lease(&d->node, service, out);
     out->glass_broken = guard != NULL && glass_comes_first(d, guard, service);
     out->guard_silent = guard != NULL && guard->silent[0] != '\0';
-    out->glass_elsewhere =
-        out->glass_broken && state_site(d->node.state, d->config->site) != d->node.state->services[service].primary;
+    out->glass_elsewhere = out->glass_broken && node_site(&d->node) != d->node.state->services[service].primary;
     out->troubles = d->troubles;
     if (!d->closing && d->names != NULL) {
         out->names = names_view(d->names, service);

@@ -95,7 +95,7 @@ static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
 {
     const struct state *s = a->daemon->node.state;
     const struct service *svc = &s->services[a->service];
-    site_id own = state_site(s, a->daemon->config->site);
+    site_id own = node_site(&a->daemon->node);
     char slot[NAME_MAX_BYTES];
 
     partner_slot(s, own, slot);
@@ -266,8 +266,8 @@ static void restart(void *ctx, service_id service, bool primary)
     const struct daemon *d = ctx;
     struct daemon_guard *guard = daemon_guard_of(ctx, service);
     const struct state *s = d->node.state;
-    bool own_shutdown = switchover_owns_shutdown(&s->services[service]) ||
-                        switchover_returns_server(s, service, state_site(s, d->config->site));
+    bool own_shutdown =
+        switchover_owns_shutdown(&s->services[service]) || switchover_returns_server(s, service, node_site(&d->node));
 
     if (guard != NULL && guard->starter != NULL)
         starter_begin(guard->starter, primary, own_shutdown);
@@ -345,7 +345,7 @@ static void rejoin(void *ctx, service_id service, const struct site_config *prim
 {
     struct daemon *d = ctx;
     const struct service_config *config = &d->node.state->services[service].config;
-    site_id own = state_site(d->node.state, d->config->site);
+    site_id own = node_site(&d->node);
     char slots[SITES_MAX * NAME_MAX_BYTES], slot[NAME_MAX_BYTES];
 
     partner_slot(d->node.state, own, slots);

@@ -44,7 +44,7 @@ static site_id own_site(void *ctx)
 {
     const struct daemon *d = ctx;
 
-    return state_site(d->node.state, d->config->site);
+    return node_site(&d->node);
 }
 
 static void on_lack(void *ctx, const struct service_config *service, const struct allowed_lack *lack)
@@ -56,7 +56,7 @@ static void on_lack(void *ctx, const struct service_config *service, const struc
 void daemon_say_missing(struct daemon *d)
 {
     const struct state *s = d->node.state;
-    site_id own = state_site(s, d->config->site);
+    site_id own = node_site(&d->node);
 
     if (d->missing_said == s->config_version || !node_acts(&d->node))
         return;

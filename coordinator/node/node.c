@@ -26,7 +26,7 @@ static void runner_wake(void *ctx)
 /* What forbids the step at the server beside this node. */
 static enum obstacle step_obstacle(const struct node *n, const struct attempt *a)
 {
-    if (a->site != state_site(n->state, n->config.site) || !plan_step_of(a->step)->at_server)
+    if (a->site != node_site(n) || !plan_step_of(a->step)->at_server)
         return OBSTACLE_NONE;
     if (n->services[a->service].rejoin >= REJOIN_ANNOUNCED)
         return OBSTACLE_REJOINS; /* a position read now could get a half-written directory promoted */
@@ -121,6 +121,13 @@ void node_free(struct node *n)
 {
     ASSERT(node_idle(n));
     free(n->state);
+}
+
+site_id node_site(const struct node *n)
+{
+    int slot = state_member_slot(n->state, n->config.self);
+
+    return slot >= 0 ? n->state->members[slot].site : state_site(n->state, n->config.site);
 }
 
 bool node_acts(const struct node *n)

@@ -276,6 +276,8 @@ void node_submit_patiently(struct node *n, const struct command *c, unsigned dea
 
 /* The applied state is at least as new as this life of the process: steps and leases may be acted on. */
 bool node_acts(const struct node *n);
+/* Where the log has this node, whatever its file says now: leases and steps come by that. For a node that is no member, the file's site, or SITE_NONE. */
+site_id node_site(const struct node *n);
 /* This node has stood still or was cut off, and its applied state may still be from that time. */
 bool node_was_away(const struct node *n);
 /* A forced recovery has happened, and RECOVER is not in the log yet. No other command may enter before it. */

@@ -54,7 +54,7 @@ void node_glass_note(struct node *n, service_id service, site_id site, struct op
 {
     const struct service *svc = &n->state->services[service];
     struct opinion *found = &n->services[service].found[site];
-    uint32_t timeline = site == state_site(n->state, n->config.site) ? own_glass_timeline(n, service, site) : 0;
+    uint32_t timeline = site == node_site(n) ? own_glass_timeline(n, service, site) : 0;
 
     if (mark_branched(&svc->mark, timeline))
         now->glass_timeline = timeline;
@@ -73,5 +73,5 @@ void node_server_glass(struct node *n, service_id service, bool found, uint32_t 
         return;
     own->glass_timeline = timeline;
     own->glass_told = false;
-    node_look_changed(n, service, state_site(n->state, n->config.site)); /* the primary waits only briefly for it */
+    node_look_changed(n, service, node_site(n)); /* the primary waits only briefly for it */
 }

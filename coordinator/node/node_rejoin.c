@@ -10,24 +10,19 @@
 #define RETRY_US (30 * INT64_C(1000000)) /* after a failure; then twice as long, and so on */
 #define DOUBLINGS_MAX 4                  /* eight minutes */
 
-static site_id own_site(const struct node *n)
-{
-    return state_site(n->state, n->config.site);
-}
-
 static const char *objection(const struct node *n, service_id service)
 {
     if (!node_acts(n) || !node_knows_leader(n) || node_was_away(n))
         return "this node does not know what the log says now";
     if (holder_obstacle(&n->holder, service) == OBSTACLE_UNKNOWN || holder_doubts(&n->holder, service))
         return "the server may be another service's";
-    return rejoin_objection(n->state, service, own_site(n), n->config.self);
+    return rejoin_objection(n->state, service, node_site(n), n->config.self);
 }
 
 /* The log has this node's own report that its server streams. */
 static bool receives(const struct node *n, service_id service)
 {
-    return n->state->services[service].views[own_site(n)].unreceived_ms == 0;
+    return n->state->services[service].views[node_site(n)].unreceived_ms == 0;
 }
 
 /* The objection may pass, as an election does, so a person's order stays open for as long as the log has it. */
@@ -62,30 +57,30 @@ void node_rejoin_tick(struct node *n, service_id service)
     if (own->rejoin_for != svc->primary)
         follow_move(n, service);
     if (own->rejoins_failed > 0 &&
-        svc->primary == own_site(n)) /* a person has repaired it, and moved the service back */
+        svc->primary == node_site(n)) /* a person has repaired it, and moved the service back */
         own->rejoins_failed = 0;
     if (own->rejoin == REJOIN_NONE) {
         /* A server may stream although its rejoin has failed or was cut off by a restart. One more try removes what that one has left. */
         bool looks_well = receives(n, service) && own->rejoins_failed == 0;
 
         if (objection(n, service) != NULL || (looks_well && own->rejoin_ruled_out) ||
-            rejoin_announced(n->state, service, own_site(n),
+            rejoin_announced(n->state, service, node_site(n),
                              n->config.self)) /* left from the last try, and too old to count */
             return;
-        scope = looks_well ? REJOIN_UNFINISHED : rejoin_scope(n->state, service, own_site(n), own->rejoin_order_ms);
+        scope = looks_well ? REJOIN_UNFINISHED : rejoin_scope(n->state, service, node_site(n), own->rejoin_order_ms);
         if (scope != REJOIN_ORDERED && node_now_us(n) < own->rejoin_us)
             return;
-        own->rejoin_order_ms = svc->views[own_site(n)].rejoin_until_ms;
+        own->rejoin_order_ms = svc->views[node_site(n)].rejoin_until_ms;
         own->rejoin = REJOIN_LOOKS;
         n->ports.is_old(n->ports.ctx, service, scope);
     } else if (own->rejoin == REJOIN_ANNOUNCED) {
         if (objection(n, service) != NULL) {
             put_off(own);
-        } else if (rejoin_announced(n->state, service, own_site(n), n->config.self)) {
+        } else if (rejoin_announced(n->state, service, node_site(n), n->config.self)) {
             own->rejoin = REJOIN_RUNS;
             n->ports.rejoin(n->ports.ctx, service, service_config_site(&svc->config, svc->primary));
         } else {
-            node_look_changed(n, service, own_site(n));
+            node_look_changed(n, service, node_site(n));
         }
     }
 }
@@ -135,7 +130,7 @@ enum obstacle node_rejoin_obstacle(const struct node *n, service_id service, enu
         return OBSTACLE_REJOINS;
     /* At the primary this obstacle stops a failover, so it counts only if that server could write. */
     if (seen == OBSTACLE_SILENT && own->glass_file && service_enforced(svc) &&
-        (svc->primary != own_site(n) || own->glass_timeline != 0))
+        (svc->primary != node_site(n) || own->glass_timeline != 0))
         return OBSTACLE_GLASS_FILE;
     return seen == OBSTACLE_SILENT && own->rejoins_failed > 0 ? OBSTACLE_STRANDED : seen;
 }

@@ -24,7 +24,7 @@ void node_server_silent(void *node, service_id service)
 {
     struct node *n = node;
     const struct service *svc = &n->state->services[service];
-    site_id site = state_site(n->state, n->config.site);
+    site_id site = node_site(n);
     bool primary = svc->primary == site;
     /* A pause leaves the server to the operator, but one that follows an abort must not find it stopped by coord. */
     bool ours = service_enforced(svc) || (primary && returns_after_abort(n, service));

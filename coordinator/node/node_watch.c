@@ -57,7 +57,7 @@ static void count_missed(struct node *n, service_id service, struct node_look *o
     const struct service *svc = &n->state->services[service];
     int64_t written_us = seen->seen_us - (svc->renewed_ms - svc->written_ms) * 1000;
     /* What a partner has not received was acknowledged to nobody. */
-    bool is_partner = svc->partner.in_sync && svc->partner.site == state_site(n->state, n->config.site);
+    bool is_partner = svc->partner.in_sync && svc->partner.site == node_site(n);
     int64_t unnoticed_us = is_partner ? 0 : own->unnoticed_us;
     bool writes_unleased = node_acts(n) && service_may_write_unleased(svc) && standby_primary_writes(n->state, svc);
 
@@ -100,7 +100,7 @@ void node_look_changed(struct node *n, service_id service, site_id site)
     /* The first WAL after the gap must not revive a measurement from before it. */
     if (view->behind && now.opinion.streaming)
         now.opinion.ready = false;
-    if (site == state_site(n->state, n->config.site)) {
+    if (site == node_site(n)) {
         now.opinion.obstacle = node_rejoin_obstacle(n, service, holder_obstacle(&n->holder, service));
         /* The lag is measured and the clients are sent to another server than the one that this node would promote. */
         if (now.opinion.obstacle == OBSTACLE_NONE && site != n->state->services[service].primary &&
@@ -133,7 +133,7 @@ static void report_opinions(struct node *n)
 
 void node_saw_server(struct node *n, service_id service, site_id site, instance_id instance)
 {
-    if (site == state_site(n->state, n->config.site))
+    if (site == node_site(n))
         holder_on_probe(&n->holder, service, instance);
 }
 

@@ -157,6 +157,16 @@ def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) ->
 
 
 @scenario(suite="on-call")
+def a_node_whose_file_names_another_site_still_checks_its_server(stage: Stage) -> None:
+    node = stage.lab.node("site-b")
+    node.kill()
+    node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace("site: site-b", "site: paris"), encoding="utf-8")
+    node.start()
+    stage.lab.server("site-a").execute("REVOKE EXECUTE ON FUNCTION pg_promote FROM coord_local", "coord")
+    await_obstacle(stage, "site-b", "coordd lacks a right that a promotion needs")
+
+
+@scenario(suite="on-call")
 def a_standby_that_was_away_and_is_slow_is_not_said_to_refuse_the_login(stage: Stage) -> None:
     standby, witness = stage.lab.server("site-b"), stage.lab.node("site-c")
     socket = standby.run_dir / f".s.PGSQL.{PORT}"

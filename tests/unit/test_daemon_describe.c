@@ -96,7 +96,8 @@ TEST(what_a_guard_said_last_is_forgotten_when_its_site_leaves_the_service)
     static struct rnode raft = { .guard.config = { .raft = &raft.raft, .now_us = now_us } };
     static struct daemon d = { .config = &config,
                                .closing = true,
-                               .node = { .state = &s, .rnode = &raft, .ports.now_us = now_us } };
+                               .node = {
+                                   .config.site = "site-b", .state = &s, .rnode = &raft, .ports.now_us = now_us } };
     static struct daemon_guard guard = { .glass_broken = true };
     struct api_promises before = { .glass_broken = false }, after = before;
 
@@ -127,7 +128,9 @@ TEST(only_a_synchronous_primary_warns_that_it_could_not_drop_its_standby)
     static struct node_config config = { .site = "site-a" };
     static struct state s = { .sites = { { .name = "site-a" }, { .name = "site-b" } } };
     static struct rnode raft = { .guard.config = { .raft = &raft.raft, .now_us = now_us } };
-    static struct daemon d = { .config = &config, .node = { .state = &s, .rnode = &raft, .ports.now_us = now_us } };
+    static struct daemon d = {
+        .config = &config, .node = { .config.site = "site-a", .state = &s, .rnode = &raft, .ports.now_us = now_us }
+    };
     static struct daemon_guard guard = { .names_flaw = "a flaw" };
     struct service *svc = &s.services[0];
     bool closed = false, sync_primary, standby, async_primary;
