@@ -28,6 +28,7 @@ parted=     # set when a standby is treated as an old primary
 shared_place='' # a directory in which each of the two servers has a tablespace of its own
 seal_time=946684800 # fencing/lease_guard/seal.h
 unsaved='not saved, since the table was dropped, emptied or rewritten afterwards'
+delayed='it follows only after its recovery_min_apply_delay: wait for that, or reset it'
 fail() { echo "$*" >&2; exit 1; }
 
 # Whoever owns the database may have put functions of their own first in its search path. A standby refuses every serializable query.
@@ -551,7 +552,7 @@ find_settings() {
 }
 
 # Prints the value at the next start. Nothing: there is none, or the files are in a place that only the start program knows.
-setting() { [[ ${#settings[@]} -eq 0 && ! -e $data/postgresql.conf ]] || "$bin/postgres" -C "$1" -D "$data" "${settings[@]}"; }
+setting() { [[ ${#settings[@]} -eq 0 && ! -e $data/postgresql.conf ]] || "$bin/postgres" -C "$1" -D "$data" "${settings[@]}" "${@:2}"; }
 
 # A primary ignores the target of a restore of long ago. A standby would stop there, promote itself, and put a false timeline into the archive.
 # A line that only overrides a target in another file stays.
@@ -563,11 +564,22 @@ forget_recovery_target() { [ -z "$(own_targets)" ] || sed -i "/$no_target/b; /^r
 check_settings() {
     local name value
     for name in recovery_target{,_lsn,_name,_time,_xid,_timeline}; do
-        is_standby || ! grep -q "^$name\b" <<<"$(own_targets)" || continue
-        value=$(setting "$name")
+        if is_standby || ! grep -q "^$name\b" <<<"$(own_targets)"; then
+            value=$(setting "$name")
+        else # that line may hide another file's, which shows in a directory without postgresql.auto.conf
+            value=$(setting "$name" -c "data_directory=$data/global" -c log_min_messages=fatal)
+        fi
         [ "${value:-latest}" = latest ] || fail "as a standby it would stop following: remove $name from its settings"
     done
     [ "$(setting hot_standby)" != off ] || grep -qs 'hot[-_]standby=' "$data/postmaster.opts" || fail "as a standby it would take no logins: set hot_standby = on"
+}
+
+# A primary ignores a delay. A standby starts no WAL receiver while it waits one out, and a synchronous service then takes no writes.
+# Only the trial objects, so that a site with a delay on purpose still gets its standby back.
+check_delay() {
+    local delay_ms
+    delay_ms=$(setting recovery_min_apply_delay)
+    is_standby || [ "${delay_ms:-0}" -lt 10000 ] || fail "as a standby it would lag by $((delay_ms / 1000)) s: reset its recovery_min_apply_delay"
 }
 
 # A standby does not start with a lower limit than its primary runs with. A value on the command line is known only to the start program.
@@ -709,6 +721,7 @@ await_streaming() {
         query=$(streamed_timeline)
         seen=$(at_standby "$query")
         [ "$seen" != "$timeline" ] || return 0
+        [[ $SECONDS -lt 20 || $(replay_waits_for) != RecoveryApplyDelay ]] || fail "$delayed"
         [ $SECONDS -lt 900 ] || fail "it runs as a standby, and receives nothing: see its own log; if WAL 'has already been removed', make a new copy"
         sleep 0.5
     done
@@ -745,7 +758,7 @@ stands_still() {
 spare_held_replay() {
     case $(replay_waits_for) in
     RecoveryPause) fail "its replay is paused, and a restart would resume it: SELECT pg_wal_replay_resume() there" ;;
-    RecoveryApplyDelay) fail "it follows only after its recovery_min_apply_delay: wait for that, or reset it" ;;
+    RecoveryApplyDelay) fail "$delayed" ;;
     esac
 }
 
@@ -779,7 +792,7 @@ start_on_own_timeline() {
 is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.signal")" != "$seal_time" ]; }
 
 check_version
-[ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; check_limits; exit; }
+[ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; check_limits; check_delay; exit; }
 forget_needless_address
 ask_primary
 mkdir -p "$begun"

@@ -422,14 +422,6 @@ class RejoinTest(Pair):
         os.remove(f"{self.old.data}/backup_label")  # as from a snapshot
         self.assertIn("either a copy", self.rejoin().stdout)
 
-    def test_a_trial_finds_settings_that_a_primary_ignores(self):
-        self.old.sql("ALTER SYSTEM SET recovery_target_time = '2024-01-01 00:00:00+00'")  # a rejoin removes that
-        self.assertEqual(self.trial(), "")
-        self.old.configure({"hot_standby": "off"})
-        self.assertIn("set hot_standby = on", self.trial())
-        self.old.configure({"recovery_target_timeline": "current"})
-        self.assertIn("remove recovery_target_timeline", self.trial())
-
     def test_a_trial_finds_that_no_slot_would_be_left(self):
         self.await_replay()
         self.new.sql("SELECT pg_create_physical_replication_slot('other' || i) FROM generate_series(2, current_setting('max_replication_slots')::int) i")

@@ -55,6 +55,27 @@ class StandbysTest(Pair):
         self.assertIn("only after its recovery_min_apply_delay", self.rejoin().stdout)
         self.assertEqual(third.sql("SELECT count(*) FROM orders"), [(1000,)])
 
+    def test_a_trial_finds_settings_that_a_primary_ignores(self):
+        self.old.sql("ALTER SYSTEM SET recovery_target_time = '2024-01-01 00:00:00+00'")  # a rejoin removes that
+        self.assertEqual(self.trial(), "")
+        self.old.configure({"recovery_min_apply_delay": "1h"})
+        self.assertIn("lag by 3600 s", self.trial())
+        self.old.configure({"hot_standby": "off"})
+        self.assertIn("set hot_standby = on", self.trial())
+        self.old.configure({"recovery_target_timeline": "current"})
+        self.assertIn("remove recovery_target_timeline", self.trial())
+        self.old.configure({"recovery_target_time": "'2023-01-01 00:00:00+00'"})  # hidden until then
+        self.assertIn("remove recovery_target_time from", self.trial())
+
+    def test_an_old_primary_whose_delay_keeps_it_from_streaming(self):
+        self.part()
+        archive = f"{self.old.directory}/archive"
+        self.old.configure({"recovery_min_apply_delay": "1h", "restore_command": f"'cp {archive}/%f %p'"})
+        run_as_account("ln", "-s", f"{self.new.data}/pg_wal", archive)
+        command = self.command()
+        write_first = ["sh", "-c", '"$0" "$1" -c "DELETE FROM orders" -c "SELECT pg_switch_wal()" && shift && exec "$@"', f"{command[2]}/psql", f"{command[3]} user=postgres dbname=postgres"]
+        self.assertIn("only after its recovery_min_apply_delay", run_as_account(*command[:6], *write_first, *command[6:], check=False).stdout)
+
 
 if __name__ == "__main__":
     unittest.main()
