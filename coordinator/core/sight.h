@@ -17,6 +17,7 @@ enum probe_outcome {
 struct postgres_setup {
     char libraries[256]; /* shared_preload_libraries; "": none, or not known */
     bool archives;       /* archive_mode is not off */
+    bool logical;        /* wal_level */
 };
 
 /* What a look at PostgreSQL saw beside its outcome. */

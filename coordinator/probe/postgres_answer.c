@@ -23,7 +23,7 @@
     " (SELECT system_identifier FROM pg_control_system()), current_setting('lease_guard.instance', true),"             \
     " CASE WHEN current_setting('recovery_min_apply_delay') = '0' THEN pg_last_wal_replay_lsn() END - '0/0'::pg_lsn,"  \
     " CASE WHEN pg_has_role('pg_read_all_settings', 'usage') THEN current_setting('shared_preload_libraries') END,"    \
-    " current_setting('archive_mode') <> 'off',"                                                                       \
+    " current_setting('archive_mode') <> 'off', current_setting('wal_level') = 'logical',"                             \
     " CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END,"                      \
     " current_setting('lease_guard.glass', true),"                                                                     \
     " CASE WHEN current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery()"                        \
@@ -55,6 +55,7 @@ enum column {
     REPLAYED,
     LIBRARIES,
     ARCHIVES,
+    LOGICAL,
     TIMELINE,
     GLASS,
     STANDBY_MISSED,
@@ -100,6 +101,7 @@ bool postgres_answer_read(const struct pg_result *row, struct postgres_view *vie
     if (!text_copy(view->setup.libraries, sizeof view->setup.libraries, cell(row, LIBRARIES)))
         view->setup.libraries[0] = '\0'; /* a part of the list would seem to lack the rest */
     view->setup.archives = strcmp(cell(row, ARCHIVES), "t") == 0;
+    view->setup.logical = strcmp(cell(row, LOGICAL), "t") == 0;
     return true;
 }
 

@@ -165,6 +165,9 @@ bool prober_unlike_primary(const struct prober *p, service_id service, site_id s
     else if (there->archives && !here->archives)
         text_set(out, capacity_bytes,
                  "would archive no WAL: set archive_mode and its command there, and restart that server");
+    else if (there->logical && !here->logical)
+        text_set(out, capacity_bytes,
+                 "would allow no logical replication: set wal_level = logical there, and restart that server");
     else
         return false;
     return true;

@@ -104,7 +104,7 @@ TEST(a_role_that_may_not_see_the_libraries_still_reads_the_rest)
 
 TEST(a_list_of_libraries_that_does_not_fit_counts_as_unknown)
 {
-    struct pg_result row = { .row_count = 1, .column_count = 16 };
+    struct pg_result row = { .row_count = 1, .column_count = 17 };
     struct postgres_view view = { .in_recovery = false };
     char list[sizeof view.setup.libraries + 1] = "";
 

@@ -236,13 +236,15 @@ static const char *unlike(struct postgres_setup primary, struct postgres_setup s
 
 TEST(a_standby_may_be_set_up_to_do_more_than_the_primary_but_not_less)
 {
-    const struct postgres_setup plain = { "lease_guard", false }, archiving = { "lease_guard", true },
-                                with_cron = { "\"$libdir/pg_cron.so\",lease_guard", false }, unknown = { "", false };
+    const struct postgres_setup plain = { "lease_guard", false, false }, archiving = { "lease_guard", true, false },
+                                with_cron = { "\"$libdir/pg_cron.so\",lease_guard", false, false },
+                                unknown = { "", false, false };
 
     begin();
     assert_says(unlike(with_cron, plain), "would run without pg_cron: ");
     assert_says(unlike(archiving, plain), "would archive no WAL");
-    assert_string_equal(unlike(with_cron, (struct postgres_setup){ "/opt/lease_guard, pg_cron", false }), "");
+    assert_says(unlike((struct postgres_setup){ "lease_guard", false, true }, plain), "set wal_level = logical");
+    assert_string_equal(unlike(with_cron, (struct postgres_setup){ "/opt/lease_guard, pg_cron", false, false }), "");
     assert_string_equal(unlike(plain, with_cron), "");
     assert_string_equal(unlike(plain, archiving), "");
     assert_string_equal(unlike(archiving, archiving), "");
