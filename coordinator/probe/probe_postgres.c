@@ -241,7 +241,9 @@ static void line_failed(struct line *line, const char *sqlstate, const struct er
     } else {
         r.outcome = postgres_answer_error(err, sqlstate, &r.view);
         if (r.view.no_canary)
-            text_set(r.detail, sizeof r.detail, "%s: dbname must be setup.sql's database", TEXT_SHORT(err->text, 70));
+            text_set(r.detail, sizeof r.detail, "%s: %s", TEXT_SHORT(err->text, 70),
+                     text_equal(sqlstate, PG_NO_PRIVILEGE) ? "user needs the rights that setup.sql gives to coord"
+                                                           : "dbname must be setup.sql's database");
         looks_end(line, pg_is_open(line->pg) ? ASKED : ANY, &r);
     }
     line_step(line);
