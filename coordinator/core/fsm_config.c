@@ -87,6 +87,11 @@ static bool changes_who_may_take_over(const struct service *svc, const struct se
            !(next->replication == REPLICATION_DEGRADABLE && lease_live(&svc->lease));
 }
 
+static bool drops_partner(const struct service *svc, const struct service_config *next)
+{
+    return svc->partner.in_sync && service_config_site(next, svc->partner.site) == NULL;
+}
+
 /* NULL if the service's configuration may be replaced by `next` now (NULL: removed). Else why not. */
 static const char *change_refused(const struct state *s, const struct service *svc, const struct service_config *next)
 {
@@ -110,9 +115,13 @@ static const char *change_refused(const struct state *s, const struct service *s
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)
         return "its primary's site is missing under sites";
     /* Without its partner the service is asynchronous, and another standby would be promoted without a question. */
-    if (svc->partner.in_sync && service_config_site(next, svc->partner.site) == NULL && is_lost(svc))
+    if (drops_partner(svc, next) && is_lost(svc))
         return "its primary is lost, and a site that is missing under sites holds its last writes: start one of the "
                "two, or first promote another with --force=gap";
+    /* Only a try shows whether another standby can confirm: it may stream from the partner. */
+    if (drops_partner(svc, next) && next->replication == REPLICATION_SYNC)
+        return "its writes wait for a site that is missing under sites: first stop PostgreSQL there, until status "
+               "names another partner; or apply this with replication: sync_degradable";
     if (changes_who_may_take_over(svc, next))
         return "`replication` cannot change while its primary is lost: first start that server, or promote another "
                "(coordctl status)";

@@ -400,6 +400,8 @@ TEST_ON(a_partner_whose_site_is_removed_is_replaced_at_the_next_renewal, struct 
     assert_accepted(core_configure(k, &config), k);
     assert_true(core_app(k)->partner.in_sync);
     config.sites[1] = config.sites[--config.site_count];
+    assert_refused(core_configure(k, &config), k);
+    config.replication = REPLICATION_DEGRADABLE;
     assert_accepted(core_configure(k, &config), k);
     assert_refused(core_start(k, OPERATION_PROMOTE, C, 0), k);
     core_expect_reason(k, "put that site back");
