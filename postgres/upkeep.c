@@ -42,4 +42,8 @@ const char *const upkeep_remark_sql =
     " indexes may give wrong answers here. See \"locales\" in docs/safety.md', datname)"
     "  FROM (SELECT DISTINCT ON (datcollate, datcollversion) oid, datname, datcollversion FROM pg_database"
     "   WHERE datallowconn AND datcollversion IS NOT NULL OFFSET 0) kinds"
-    "  WHERE datcollversion IS DISTINCT FROM pg_database_collation_actual_version(oid) LIMIT 1) END)";
+    "  WHERE datcollversion IS DISTINCT FROM pg_database_collation_actual_version(oid) LIMIT 1) END,"
+    /* As after a site was retired, or a standby was pointed at another server. */
+    " (SELECT format('its unused replication slot %s keeps more WAL than max_wal_size."
+    " Start what streams from it, or drop it there (pg_drop_replication_slot)', slot_name) FROM pg_replication_slots"
+    "  WHERE slot_type = 'physical' AND NOT active AND wal_status = 'extended' LIMIT 1))";
