@@ -82,8 +82,9 @@ enum status sentinel_judge(const char *seen, const struct sentinel *wanted, bool
                          "holds '%s', which is not ours; remove it by hand if coord is to manage the name",
                          TEXT_SHORT(seen, 80));
     if (strcmp(found.service, wanted->service) != 0)
-        return error_set(why, STATUS_REFUSED, "the name belongs to service %s (epoch %" PRIu64 ")", found.service,
-                         found.epoch);
+        return error_set(why, STATUS_REFUSED,
+                         "the name belongs to service %s; if that is gone or renamed, delete this TXT record",
+                         found.service);
     if (found.epoch > wanted->epoch)
         return error_set(why, STATUS_REFUSED, "epoch %" PRIu64 " of %s is published; epoch %" PRIu64 " is over",
                          found.epoch, found.site, wanted->epoch);

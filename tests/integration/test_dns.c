@@ -180,7 +180,7 @@ TEST_ON_BOTH(foreign_sentinels_are_refused, const struct dns_server *s)
         const char *lines, *text;
     } cases[] = {
         { "update add " SENTINEL " 1 TXT \"epoch=1 service=billing site=site-a\"",
-          "belongs to service billing (epoch 1)" },
+          "belongs to service billing; if that is gone" },
         { "update add " SENTINEL " 1 TXT \"v=spf1 -all\"", "holds 'v=spf1 -all', which is not ours" },
         { "update add " SENTINEL " 1 TXT \"epoch=1 service=app site=site-a\"\nupdate add " SENTINEL " 1 TXT \"x\"",
           "more than our one record" },
