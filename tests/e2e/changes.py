@@ -1,0 +1,57 @@
+"""docs/changes.md, step by step."""
+from __future__ import annotations
+
+import re
+import subprocess
+from pathlib import Path
+
+from lab.nameserver import KEY_NAME, SERVICE_NAME, ZONE
+from tests.e2e.scenario import Stage, scenario
+from tests.e2e.three_databases import THREE
+
+
+def edit(file: Path, pattern: str, replacement: str) -> None:
+    file.write_text(re.sub(pattern, replacement, file.read_text(encoding="utf-8")), encoding="utf-8")
+
+
+@scenario(suite="on-call", **THREE)
+def the_partners_site_is_retired(stage: Stage) -> None:
+    lab, primary, witness = stage.lab, stage.lab.server("site-a"), stage.lab.node("site-c")
+    apply = ("apply", "-f", str(lab.services_file))
+    lab.stream_from_slot("site-d")
+    lab.replicate("sync")
+    edit(lab.services_file, r"      - site: site-b\n(        .*\n)+", "")
+    stage.expect("first stop PostgreSQL there" in stage.ctl_refused("site-c", *apply), "the partner cannot be taken out")
+    lab.b.kill()
+    lab.until(lambda: "site-d holds every acknowledged write" in witness.ctl_text("status"), 30, "another partner")
+    witness.ctl_text(*apply)
+    witness.ctl_text("members", "remove", "b1")
+    for setting in ("max_wal_size = '32MB'", "wal_keep_size = 0"):
+        primary.execute(f"ALTER SYSTEM SET {setting}")
+    primary.execute("SELECT pg_reload_conf()")
+    primary.execute("SELECT pg_logical_emit_message(true, 'x', repeat('x', 1 << 20)) FROM generate_series(1, 70)")
+    lab.until(lambda: "slot site_b keeps more WAL" in str(lab.node("site-a").status()), 60, "a warning of its slot")
+    primary.execute("SELECT pg_drop_replication_slot('site_b')")
+    lab.until(lambda: lab.node("site-a").service()["health"] == "ok" and lab.try_write("site-a"), 60, "writes, and no warning")
+
+
+@scenario(suite="on-call")
+def a_renamed_service_fails_over(stage: Stage) -> None:
+    lab, witness = stage.lab, stage.lab.node("site-c")
+    witness.ctl_text("takeover")
+    witness.ctl_text("pause", "app")
+    lab.node("site-a").kill()
+    edit(lab.services_file, "name: app\n", "name: shop\n")
+    lab.until(lambda: witness.ctl_text("apply", "-f", str(lab.services_file)), 30, "the end of the lease")
+    for node in (lab.node("site-a"), lab.node("site-b")):
+        node.kill()
+        edit(node.config_file, "service: app", "service: shop")
+        node.start()
+    lab.until(lambda: witness.ctl_text("arm", "shop"), 30, "the armed service")
+    lab.until(lambda: "renamed, delete this TXT record" in witness.ctl_text("status"), 60, "a warning of the old record")
+    subprocess.run(["nsupdate", "-y", f"hmac-sha256:{KEY_NAME}:{lab.dns.secret}"], text=True, timeout=10, check=True,
+                   input=f"server {lab.dns.address} {lab.dns.port}\nzone {ZONE}\nupdate delete _coord.{SERVICE_NAME} TXT\nsend\n")
+    stage.expect("no failover and no switchover" in stage.ctl_refused("site-c", "drill", "check"), "the new service has no history")
+    lab.until(lambda: witness.status()["services"][0]["health"] == "ok", 90, "the end of the warning")
+    lab.a.kill()
+    lab.until(lambda: lab.b.address in lab.dns.addresses() and lab.try_write("site-b"), 60, "DNS and writes at site-b")
