@@ -66,8 +66,8 @@ static bool drops_a_site(const struct service_config *now, const struct service_
 static const char *removal_refused(const struct service *svc)
 {
     if (lease_runs(&svc->lease) || (!svc->paused && svc->primary != SITE_NONE))
-        return "it is in use but missing from the file: check its name for a typo. To remove it: pause it, stop coordd "
-               "at its primary, and wait one ttl";
+        return "it is in use but missing from the file: check its name for a typo. To remove it: pause it and all "
+               "others with that primary node, stop coordd there, and wait one ttl";
     if (service_promises_may_run(svc))
         return "promises may still let its primary write: start coordd at a standby's site, wait one ttl, and apply "
                "again";

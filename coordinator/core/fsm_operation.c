@@ -266,7 +266,7 @@ void fsm_operation_start(struct state *s, const struct command *c, struct outcom
         return;
     }
     no = gates_check(s, in->service, in->to, in->kind, overrides, s->now_ms);
-    if (no != 0) {
+    if (no != 0 && svc->primary != SITE_NONE) { /* without a primary, no advice of a gate would help */
         refuse_gates(s, in->service, in->to, no, o);
         return;
     }

@@ -73,6 +73,8 @@ TEST_ON(a_start_that_the_log_has_overtaken_is_refused, struct core *k)
 
 TEST_AFTER(core_setup_bare, a_service_without_a_primary_is_not_moved, struct core *k)
 {
+    assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    core_expect_reason(k, "no primary yet");
     assert_accepted(core_set(k, SERVICE_ARM), k);
     assert_accepted(core_ready(k, B, true), k);
     assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
