@@ -22,7 +22,7 @@ def the_partners_site_is_retired(stage: Stage) -> None:
     lab.replicate("sync")
     edit(lab.services_file, r"      - site: site-b\n(        .*\n)+", "")
     stage.expect("first stop PostgreSQL there" in stage.ctl_refused("site-c", *apply), "the partner cannot be taken out")
-    lab.b.kill()
+    lab.server("site-b").stop()
     lab.until(lambda: "site-d holds every acknowledged write" in witness.ctl_text("status"), 30, "another partner")
     witness.ctl_text(*apply)
     witness.ctl_text("members", "remove", "b1")
