@@ -158,6 +158,8 @@ unsigned api_judge_missing(const struct state *s, const struct api_node *node, s
 bool api_judge_standby_names(const struct api_promises *promises, struct api_judgement *out);
 /* Makes `out` a warning when the primary has failed some node's probes for a while, though it is not accused. */
 void api_judge_probes(const struct state *s, service_id service, int64_t now_ms, struct api_judgement *out);
+/* Adds a hint to a bad judgement: the executor finds no guard at a server that runs, and another node of that site lists the service too. */
+void api_judge_executors(const struct state *s, const struct service *svc, struct api_judgement *out);
 /* `out` says that one standby is ready. Makes it a warning when another has stopped receiving: that one may be ahead on another history (docs/decisions/0071). */
 void api_judge_other_standbys(const struct state *s, const struct service *svc, int64_t now_ms,
                               struct api_judgement *out);

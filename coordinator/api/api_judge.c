@@ -572,6 +572,7 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
         api_judge_troubles(s, service, promises->troubles, out);
     if (out->health == API_OK)
         api_judge_links(s, &promises->links, s->services[service].primary, out);
+    api_judge_executors(s, &s->services[service], out);
     judge_left_sites(s, service, out);
     if (out->health == API_OK)
         api_judge_other_standbys(s, &s->services[service], now_ms, out);

@@ -80,7 +80,9 @@ bool api_judge_server(const struct state *s, const struct service *svc, struct a
     api_say(out, API_CRITICAL, "%s: %s", writes_without_lease(svc),
             phrase_say(service_obstacle_phrase(s, svc, svc->primary, obstacle)).text);
     api_way_out(out, "%scoordctl promote SITE -s %s",
-                obstacle == OBSTACLE_OPEN || obstacle == OBSTACLE_GLASS_FILE ? "do that; or, to accept a loss: " : "",
+                obstacle == OBSTACLE_OPEN || obstacle == OBSTACLE_GLASS_FILE || obstacle == OBSTACLE_NO_SOCKET
+                    ? "do that; or, to accept a loss: "
+                    : "",
                 svc->config.name);
     if (obstacle == OBSTACLE_LACKS || obstacle == OBSTACLE_DATABASE)
         text_add(out->way_out, sizeof out->way_out,

@@ -132,12 +132,24 @@ static bool site_differs(const struct state *s, const struct api_node *node, str
     return true;
 }
 
+/* Its advice would name another node, such as the one to remove after a quarantine. */
+static bool name_differs(const struct state *s, const struct api_node *node, struct allowed_lack *lack)
+{
+    if (state_member_slot(s, node->id) < 0 || text_equal(node->name, state_node_name(s, node->id)))
+        return false;
+    text_set(lack->what, sizeof lack->what, "this node is the member %s, and its file says node: %s",
+             state_node_name(s, node->id), node->name);
+    text_set(lack->fix, sizeof lack->fix, "correct %s and restart coordd", node->allowed->file);
+    return true;
+}
+
 /* Adds everything that would keep a step from working at this host. */
 static void find_lacks(const struct api_node *node, struct lacks *found)
 {
     const struct state *s = found->s;
     struct allowed_lack difference;
-    bool differs = site_differs(s, node, &difference) || timing_differs(s, node, &difference);
+    bool differs = site_differs(s, node, &difference) || name_differs(s, node, &difference) ||
+                   timing_differs(s, node, &difference);
 
     for (unsigned i = 0; i < s->service_end; i++) {
         if (!s->services[i].present)
@@ -284,6 +296,22 @@ void api_judge_probes(const struct state *s, service_id service, int64_t now_ms,
                 state_site_name(s, svc->primary), m->name, state_site_name(s, site), state_site_name(s, m->site));
     api_way_out(out, "check the network from %s to PostgreSQL at %s; event=opinion in that node's log has the error",
                 m->name, state_site_name(s, site));
+}
+
+void api_judge_executors(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    for (const struct member *m = s->members; out->health != API_OK && m < s->members + NODES_MAX; m++) {
+        const struct opinion *own = service_own_opinion(s, svc, m->site);
+
+        if (!m->heard || own->word != OPINION_UP || own->obstacle != OBSTACLE_SILENT ||
+            m->id == svc->views[m->site].executor ||
+            service_opinion(s, svc, m->site, m->id)->obstacle == OBSTACLE_NO_SOCKET)
+            continue;
+        text_add(out->summary, sizeof out->summary,
+                 "; if PostgreSQL runs beside node %s, take the service out of local: at node %s", m->name,
+                 state_node_name(s, svc->views[m->site].executor));
+        return;
+    }
 }
 
 void api_judge_other_standbys(const struct state *s, const struct service *svc, int64_t now_ms,

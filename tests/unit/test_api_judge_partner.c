@@ -392,3 +392,16 @@ TEST_ON(a_move_that_the_recovered_log_ends_with_hides_no_other_primary, struct c
     assert_accepted(core_opinion(k, NODE_C, A, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_says(judge(k)->summary, "site-a is no standby, so a move may be forgotten");
 }
+
+TEST_ON(a_silent_guard_may_mean_that_the_wrong_node_lists_the_service, struct core *k)
+{
+    struct opinion *at_b = core_app(k)->views[B].opinions;
+    int neighbour = state_member_slot(&k->state, NODE_C);
+
+    at_b[state_member_slot(&k->state, NODE_B)].obstacle = OBSTACLE_SILENT;
+    assert_null(strstr(judge(k)->summary, "out of local:"));
+    k->state.members[neighbour].site = B;
+    assert_says(judge(k)->summary, "take the service out of local: at node");
+    at_b[neighbour].obstacle = OBSTACLE_NO_SOCKET;
+    assert_null(strstr(judge(k)->summary, "out of local:"));
+}

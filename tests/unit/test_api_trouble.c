@@ -69,12 +69,16 @@ TEST_ON(a_name_that_this_host_does_not_list_is_told_with_the_line_to_add, struct
                      "in its log)");
 }
 
-TEST_ON(a_node_whose_file_names_another_site_is_told, struct core *k)
+TEST_ON(a_node_whose_file_names_another_site_or_node_is_told, struct core *k)
 {
     static struct allowed allowed = { .file = "node.yaml" };
     struct api_node node = { .id = NODE_C, .site = "site-c", .allowed = &allowed };
     struct api_judgement out;
 
+    text_set(node.name, sizeof node.name, "x1");
+    assert_int_equal(api_judge_missing(&k->state, &node, &out), 1);
+    assert_says(out.summary, "its file says node: x1");
+    text_set(node.name, sizeof node.name, "%s", state_node_name(&k->state, NODE_C));
     assert_int_equal(api_judge_missing(&k->state, &node, &out), 0);
     text_set(node.site, sizeof node.site, "site-x");
     assert_int_equal(api_judge_missing(&k->state, &node, &out), 1);
