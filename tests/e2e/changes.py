@@ -1,4 +1,4 @@
-"""docs/changes.md, step by step."""
+"""The main steps of docs/changes.md, with one service and no site loss in between."""
 from __future__ import annotations
 
 import re
