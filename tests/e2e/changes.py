@@ -8,18 +8,19 @@ from pathlib import Path
 from lab.nameserver import KEY_NAME, SERVICE_NAME, ZONE
 from tests.e2e.scenario import Stage, scenario
 from tests.e2e.three_databases import THREE
+from tests.e2e.wrong_servers import QUIET
 
 
 def edit(file: Path, pattern: str, replacement: str) -> None:
     file.write_text(re.sub(pattern, replacement, file.read_text(encoding="utf-8")), encoding="utf-8")
 
 
-@scenario(suite="on-call", **THREE)
+@scenario(suite="on-call", timing=QUIET, **THREE)  # the burst of WAL may stall a slow machine
 def the_partners_site_is_retired(stage: Stage) -> None:
     lab, primary, witness = stage.lab, stage.lab.server("site-a"), stage.lab.node("site-c")
     apply = ("apply", "-f", str(lab.services_file))
+    lab.replicate("sync")  # first: without a slot site-d cannot stay the partner
     lab.stream_from_slot("site-d")
-    lab.replicate("sync")
     edit(lab.services_file, r"      - site: site-b\n(        .*\n)+", "")
     stage.expect("first stop PostgreSQL there" in stage.ctl_refused("site-c", *apply), "the partner cannot be taken out")
     lab.server("site-b").stop()
