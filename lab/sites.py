@@ -246,6 +246,12 @@ class Lab:
         if mode != "async":
             self.await_in_sync("site-b")
 
+    def apply_mode(self, mode: str) -> None:
+        text = self.services_file.read_text(encoding="utf-8")
+        self.services_file.write_text(text.replace(f"mode: {self.mode}", f"mode: {mode}", 1), encoding="utf-8")
+        self.mode = mode
+        self.node("site-c").ctl_text("apply", "-f", str(self.services_file))
+
     def await_in_sync(self, site: str) -> None:
         self.until(lambda: {"partner": site, "in_sync": True}.items() <= self.node("site-c").service()["replication"].items(), 60, f"{site} in sync")
 

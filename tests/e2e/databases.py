@@ -9,6 +9,7 @@ import psycopg2
 import psycopg2.errors
 
 from lab.postgres import CONNECTIONS_BEFORE, USER, PostgresSite
+from tests.e2e.rejoins import await_whole
 from tests.e2e.scenario import Stage, scenario
 
 PATIENCE_S = 5  # a dead primary would be replaced by then
@@ -125,6 +126,8 @@ def a_canary_that_is_not_vacuumed_is_told_before_the_probes_are_slow(stage: Stag
     server.execute("ALTER TABLE coord.canary SET (autovacuum_enabled = off, fillfactor = 100)", "coord")
     server.execute("BEGIN; INSERT INTO coord.canary SELECT -i, 0, now() FROM generate_series(1, 510000) i; ROLLBACK", "coord")
     lab.until(lambda: "coord.canary is not vacuumed" in lab.node("site-c").ctl_text("status"), 60, "a warning")
+    server.await_replayed(lab.server("site-b"), 60)
+    await_whole(stage, "site-b")
     lab.node("site-c").ctl_text("switchover", "site-b")
     lab.server("site-b").execute("VACUUM (TRUNCATE off) coord.canary", "coord")
     lab.until(lambda: lab.node("site-a").service()["health"] == "ok", 60, "no warning at the old primary, whose statistics stay")
@@ -134,6 +137,9 @@ def a_canary_that_is_not_vacuumed_is_told_before_the_probes_are_slow(stage: Stag
 def multixact_ids_that_run_out_are_told(stage: Stage) -> None:
     """Foreign keys would fail while the canary is still written. The catalog is changed by hand, since two billion ids take days."""
     lab, server = stage.lab, stage.lab.server("site-a")
+    server.execute("ALTER SYSTEM SET autovacuum = off")  # it would correct the catalog before coordd has looked
+    server.execute("SELECT pg_reload_conf()")
+    lab.until(lambda: not server.execute("SELECT 1 FROM pg_stat_activity WHERE backend_type LIKE 'autovacuum%'"), 30, "the end of autovacuum")
     server.execute(f"UPDATE pg_database SET datminmxid = '{2**32 - 2_110_000_000}' WHERE datname = 'template0'")
     lab.until(lambda: "database template0 is near a wraparound" in lab.node("site-c").ctl_text("status"), 60, "a warning")
     server.execute("UPDATE pg_database SET datminmxid = '1' WHERE datname = 'template0'")

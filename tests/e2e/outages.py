@@ -113,7 +113,9 @@ def people_are_told_by_another_node_when_the_leader_does_not_reach_them(stage: S
         own.write_text("http://127.0.0.1:9/chat\n", encoding="utf-8")
         node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace(str(lab.work / "chat"), str(own)), encoding="utf-8")
         node.kill()
+        since = node.log.stat().st_size
         node.start()
+        node.await_log("event=acting", since, 30)  # until then the others may name it as the leader that it was
         lab.await_leader_at(lambda leader: leader == "c1", 60)
         lab.a.kill()
         await_message(stage, chat, "coordctl approve")

@@ -582,6 +582,7 @@ def pg_upgrade_under_a_pause(stage: Stage) -> None:
     stage.expect(standby.rejoin(primary) == "copied", "the standby is copied anew")
     witness.ctl("resume", "app")
     stage.lab.await_ready()
+    stage.lab.apply_mode("propose")  # else a slow restart is a failover
     primary.stop()
     primary.start_without_waiting("-D", str(old))  # as a unit does that still names the old cluster
     primary.await_running()
