@@ -105,12 +105,10 @@ static void on_lack(void *ctx, const struct service_config *service, const struc
 /* Every service's ttl was checked against the cluster's election timeout, and nodes that differ in it depose each other. */
 static bool timing_differs(const struct state *s, const struct api_node *node, struct allowed_lack *lack)
 {
-    enum timing_profile profile = 0;
+    enum timing_profile profile = timing_profile_of_election(s->election_ms);
 
     if (node->election_ms == 0 || node->election_ms == s->election_ms)
         return false;
-    while (profile < PROFILE_COUNT && raft_timing_of(profile).election_ms != s->election_ms)
-        profile++;
     text_set(lack->what, sizeof lack->what,
              "this node's timing is not the cluster's, so a lease may end for want of a leader");
     text_set(lack->fix, sizeof lack->fix, "write timing: %s in %s, and restart coordd", timing_profile_word(profile),

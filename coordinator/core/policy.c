@@ -55,6 +55,15 @@ struct raft_timing raft_timing_of(enum timing_profile profile)
     return raft_timings[profile];
 }
 
+enum timing_profile timing_profile_of_election(uint32_t election_ms)
+{
+    enum timing_profile profile = 0;
+
+    while (profile < PROFILE_COUNT && raft_timings[profile].election_ms != election_ms)
+        profile++;
+    return profile;
+}
+
 struct timing timing_of(enum timing_profile profile)
 {
     ASSERT((unsigned)profile < PROFILE_COUNT);

@@ -73,12 +73,25 @@ static void on_check(uv_check_t *check)
         end_when_due(d);
 }
 
+/* With the slower timing of its own file, a node would count as silent between two beats. */
+static void beat_with_cluster(struct daemon *d)
+{
+    enum timing_profile profile = timing_profile_of_election(d->node.state->election_ms);
+
+    if (profile == PROFILE_COUNT || timing_of(profile).probe_interval_ms == d->node.config.beat_ms)
+        return;
+    node_set_beat(&d->node, timing_of(profile).probe_interval_ms);
+    uv_timer_set_repeat(&d->beat, d->node.config.beat_ms);
+    ASSERT(uv_timer_again(&d->beat) == 0);
+}
+
 static void on_beat(uv_timer_t *beat)
 {
     struct daemon *d = beat->data;
 
     if (!d->closing)
         node_superseded(&d->node, node_uv_recovered_member(d->raft));
+    beat_with_cluster(d);
     daemon_glass_search(d);
     node_beat(&d->node);
     daemon_peers_beat(d);

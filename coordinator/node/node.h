@@ -229,7 +229,8 @@ static inline uint32_t node_tick_ms(enum timing_profile profile)
 }
 /* Each tick_ms, after everything that the network brought was handled: a renewal that waits in a socket comes before an expiry. */
 void node_tick(struct node *n);
-void node_beat(struct node *n); /* each beat_ms */
+void node_beat(struct node *n);                       /* each beat_ms */
+void node_set_beat(struct node *n, uint32_t beat_ms); /* from now on node_beat() is called this often */
 /* Member `by` says that a forced recovery has begun a new generation; 0: none does. The nodes of the old one may have a majority again, and would open
  * a second primary. So this node does not act meanwhile. It still runs Raft, so that a person can remove a member that is wrong. */
 void node_superseded(struct node *n, node_id by);

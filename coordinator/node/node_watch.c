@@ -289,6 +289,11 @@ void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t l
     links_heard(&n->links, n->state, from, misses);
 }
 
+void node_set_beat(struct node *n, uint32_t beat_ms)
+{
+    n->config.beat_ms = n->leader.beat_ms = beat_ms;
+}
+
 void node_beat(struct node *n)
 {
     if (n->closing)

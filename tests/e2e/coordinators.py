@@ -145,3 +145,19 @@ def the_service_moves_when_the_primarys_own_coordinator_stays_dead(stage: Stage)
     stage.counts(lost=0)
     lab.node("site-a").start()
     await_whole(stage)
+
+
+@scenario(suite="on-call")
+def a_node_with_a_slower_timing_in_its_file_stays_in_contact(stage: Stage) -> None:
+    """At the pace of its file, it would be heard for less than one second in three."""
+    lab, node = stage.lab, stage.lab.node("site-b")
+    node.kill()
+    node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace("timing: metro", "timing: cautious"), encoding="utf-8")
+    node.start()
+    lab.until(lambda: "write timing: metro" in node.ctl_text("status"), 30, "the way out")
+
+    def heard_a_little_later() -> bool:
+        time.sleep(0.3)
+        return "3 of 3 nodes heard" in lab.node("site-c").ctl_text("status")
+
+    lab.until(lambda: all(heard_a_little_later() for _ in range(12)), 60, "b1 heard for longer than a beat of its file")
