@@ -188,14 +188,24 @@ static bool next_expiry(const struct leader *l, const struct state *s, service_i
     return true;
 }
 
-/* The executor while it can work, else the site's first node that is heard and may run beside the service's server. Any other node of the site can still give promises, so it is the second choice. */
+static bool may_have_server(const struct state *s, const struct service *svc, site_id site, node_id node)
+{
+    int slot = state_member_slot(s, node);
+
+    return slot >= 0 && s->members[slot].heard && s->members[slot].site == site &&
+           svc->views[site].opinions[slot].obstacle != OBSTACLE_NO_SOCKET;
+}
+
+/* The executor while it can work, else the node that last could, else the first that lists the service. Only the executor asks its guard, so a node that
+ * lists the service by mistake looks like one whose server is stopped. Any other node of the site can still give promises, so it is the last choice. */
 static node_id node_beside_server(const struct state *s, const struct service *svc, site_id site)
 {
     if (service_site_heard(s, svc, site) && service_own_opinion(s, svc, site)->obstacle == OBSTACLE_NONE)
         return svc->views[site].executor;
+    if (may_have_server(s, svc, site, svc->views[site].last_able))
+        return svc->views[site].last_able;
     for (unsigned i = 0; i < NODES_MAX; i++)
-        if (s->members[i].heard && s->members[i].site == site &&
-            svc->views[site].opinions[i].obstacle != OBSTACLE_NO_SOCKET)
+        if (may_have_server(s, svc, site, s->members[i].id))
             return s->members[i].id;
     return state_site_node(s, site);
 }

@@ -1,0 +1,132 @@
+/* Which node of a site the leader names as its executor. */
+#include "core_leader_fixture.h"
+
+AROUND_EACH_TEST(leader_setup, core_teardown);
+
+TEST_ON(a_second_node_of_the_site_takes_over_from_a_silent_one, struct core *k)
+{
+    k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
+    k->state.members[0].heard = false;
+    leader_run(k, TICK_US);
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET)); /* its lease is live */
+    core_app(k)->lease.state = LEASE_REVOKED;
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET)); /* and may still be acted on */
+    core_app(k)->lease.state = LEASE_EXPIRED;
+    assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET));
+    assert_int_equal(next.executor_set.node, 15);
+}
+
+/* Else a coordinator without a database would keep the place, and a failover find nothing to promote. */
+TEST_ON(the_first_node_of_the_site_comes_back_to_its_place, struct core *k)
+{
+    k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
+    core_app(k)->lease.state = LEASE_EXPIRED;
+    core_app(k)->views[A].executor = 15;
+    core_app(k)->views[A].executor_index = k->state.applied_index;
+    leader_run(k, TICK_US);
+    assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET));
+    assert_int_equal(next.executor_set.node, NODE_A);
+}
+
+/* Site b's node is lost for good. The grant to any other node would wait for it to say that no promise extends the lease. */
+TEST_ON(the_last_holder_keeps_the_place_while_nobody_else_could_be_given_the_lease, struct core *k)
+{
+    k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
+    core_app(k)->lease.state = LEASE_EXPIRED;
+    core_app(k)->lease.holder = 15;
+    leader_run(k, TICK_US);
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET)); /* site b's node is heard, and will say so */
+    k->state.members[1].heard = false;
+    assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET));
+    assert_int_equal(next.executor_set.node, 15);
+    core_app(k)->views[A].executor = 15;
+    k->state.members[4].heard = false;
+    assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET)); /* unless it is silent itself */
+    k->state.members[0].heard = false;
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET)); /* and then only for a node that is heard */
+    k->state.members[0].heard = true;
+    core_app(k)->views[A].executor = NODE_A;
+    k->state.members[4].heard = true;
+    core_app(k)->lease.promises_ended_index = k->state.applied_index;
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
+}
+
+/* No other node may run pg_promote, and the failed step tells the operator to start this one. */
+TEST_ON(the_node_that_began_a_promotion_gets_its_place_back, struct core *k)
+{
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B), k);
+    k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
+    core_app(k)->lease.holder = 15;
+    assert_accepted(core_expire_alone(k), k);
+    core_app(k)->lease.promises_ended_index = k->state.applied_index;
+    assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET));
+    assert_int_equal(next.executor_set.node, 15);
+    core_operation(k)->runs[core_run(k, STEP_PROMOTE, B)].state = RUN_DONE;
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
+}
+
+/* The log would refuse it, and the leader would propose nothing else for the service. */
+TEST_ON(a_standbys_executor_is_replaced_unless_it_has_severed, struct core *k)
+{
+    k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET)); /* the live lease is another site's */
+    assert_accepted(core_heard(k, NODE_B, true), k);
+    core_ready_to_promote(k);
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
+}
+
+TEST_ON(a_new_node_does_not_displace_an_executor_that_can_work, struct core *k)
+{
+    k->state.members[0] = (struct member){ .id = 15, .site = B, .heard = true }; /* in a slot before that of NODE_B */
+    core_app(k)->views[B].opinions[0] = (struct opinion){ 0 };
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
+}
+
+static void report(struct core *k, node_id node, enum obstacle obstacle)
+{
+    core_command(k, COMMAND_OPINION)->opinion =
+        (struct command_opinion){ .node = node, .service = APP, .site = B, .opinion.obstacle = obstacle };
+    assert_accepted(core_apply(k), k);
+}
+
+static void assert_named(struct core *k, node_id node)
+{
+    assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET));
+    assert_int_equal(next.executor_set.node, node);
+    *core_command(k, COMMAND_EXECUTOR_SET) = next;
+    assert_accepted(core_apply(k), k);
+}
+
+/* The server has moved from the host of NODE_B, whose file still lists the service, to that of node 15. */
+static void move_server(struct core *k)
+{
+    k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_named(k, 15);
+    report(k, 15, OBSTACLE_NONE);
+    assert_accepted(core_heard(k, NODE_B, true), k);
+}
+
+TEST_ON(a_stopped_server_keeps_its_node_as_long_as_that_lists_it, struct core *k)
+{
+    move_server(k);
+    report(k, 15, OBSTACLE_SILENT);
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
+    report(k, 15, OBSTACLE_NO_SOCKET);
+    assert_named(k, NODE_B);
+}
+
+TEST_ON(the_node_that_last_had_the_server_gets_its_place_back_after_a_reboot, struct core *k)
+{
+    move_server(k);
+    report(k, 15, OBSTACLE_SILENT);
+    assert_accepted(core_heard(k, 15, false), k);
+    assert_named(k, NODE_B);
+    report(k, NODE_B, OBSTACLE_NONE); /* repeated from before the move */
+    report(k, NODE_B, OBSTACLE_SILENT);
+    assert_accepted(core_heard(k, 15, true), k);
+    assert_named(k, 15);
+}
