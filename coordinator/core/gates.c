@@ -43,7 +43,8 @@ static bool awaits_machine(const struct operation *op)
     return op->state == OPERATION_RUNNING && op->from < SITES_MAX && off != NULL && !run_ended(off);
 }
 
-/* Once a site's machine cannot be switched off, the other services that wait for the same do not each take their turn to find that out. */
+/* A less critical service holds up none: its verdict may have come a moment earlier by chance.
+ * Once a site's machine cannot be switched off, the other services that wait for the same do not each take their turn to find that out. */
 static unsigned moving(const struct state *s, service_id but, int64_t now_ms)
 {
     unsigned count = 0;
@@ -57,7 +58,7 @@ static unsigned moving(const struct state *s, service_id but, int64_t now_ms)
         const struct operation *op = &s->services[i].operation;
 
         count += i != but && s->services[i].present && moves(&s->services[i], now_ms) &&
-                 !(awaits_machine(op) && stuck[op->from]);
+                 s->services[i].config.tier <= s->services[but].config.tier && !(awaits_machine(op) && stuck[op->from]);
     }
     return count;
 }
