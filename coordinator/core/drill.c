@@ -114,10 +114,11 @@ static bool machine_is_shared(const struct state *s, const struct service *svc)
 }
 
 /* True if no failover would follow a real loss of the primary's site now. In a drill that site's nodes keep voting, so the majority is counted here without them. */
-static bool loss_refused(const struct state *s, service_id service, site_id to, int64_t now_ms, struct phrase *why)
+static bool loss_refused(const struct state *s, service_id service, site_id to, uint32_t passing_gates, int64_t now_ms,
+                         struct phrase *why)
 {
     const struct service *svc = &s->services[service];
-    uint32_t no = gates_check(s, service, to, OPERATION_FAILOVER, 1u << GATE_HOLD_DOWN, now_ms);
+    uint32_t no = gates_check(s, service, to, OPERATION_FAILOVER, passing_gates | 1u << GATE_HOLD_DOWN, now_ms);
     unsigned left = 0;
 
     if (gate_stands(s, service, to, no, now_ms, why))
@@ -180,7 +181,7 @@ bool drill_refused(const struct state *s, service_id service, enum drill_mode mo
     if (mode == DRILL_ISOLATED)
         return clone_refused(s, service, to, s->now_ms, why);
     return move_refused(s, service, to, s->now_ms, why) ||
-           (mode == DRILL_LOSS && loss_refused(s, service, to, s->now_ms, why));
+           (mode == DRILL_LOSS && loss_refused(s, service, to, 0, s->now_ms, why));
 }
 
 void drill_waits(const struct state *s, service_id service, int64_t now_ms, char *what, size_t capacity_bytes)
@@ -250,7 +251,10 @@ bool drill_ends(const struct state *s, service_id service, int64_t now_ms, struc
         return give_up(d, phrase_of(PHRASE_PAUSED_MEANWHILE, ""), out);
     if (overdue_ms < 0 && target_is_unjudged(s, svc)) /* the clients would have waited this long anyway */
         return false;
-    return d->operation == 0 && loss_refused(s, service, d->away, now_ms, &why) && give_up(d, why, out);
+    /* Another service's move may be over by the time this one is due. */
+    return d->operation == 0 &&
+           loss_refused(s, service, d->away, overdue_ms < 0 ? 1u << GATE_PARALLEL : 0, now_ms, &why) &&
+           give_up(d, why, out);
 }
 
 static bool begin_part(const struct state *s, service_id service, enum drill_part part, struct command *out)

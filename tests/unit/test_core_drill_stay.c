@@ -75,3 +75,18 @@ TEST_ON(so_does_a_simulated_loss_until_its_failover_is_due, struct core *k)
 {
     outlast_a_restart(k, DRILL_LOSS);
 }
+
+TEST_ON(another_services_move_ends_a_simulated_loss_only_when_its_failover_is_due, struct core *k)
+{
+    struct service *other = &k->state.services[1];
+
+    core_app(k)->config.timing.hold_down_ms = 20000;
+    assert_accepted(start_as(k, DRILL_LOSS, B, true), k);
+    k->state.service_end = 2;
+    other->present = other->lease.enforcement.enforcing = true;
+    other->operation = (struct operation){ .id = 1, .state = OPERATION_RUNNING, .service = 1, .started_ms = k->now_ms };
+    assert_true(drill_simulates_loss(core_app(k)));
+    assert_false(drill_ends(&k->state, APP, k->now_ms, &next));
+    assert_true(drill_ends(&k->state, APP, k->now_ms + 30000, &next));
+    assert_int_equal(next.kind, COMMAND_DRILL_STOP);
+}
