@@ -281,6 +281,10 @@ void api_refuse_submission(struct http_exchange *x, enum status status, const ch
 bool api_judge_withheld(const struct state *s, const struct service *svc, const struct api_promises *promises,
                         struct api_judgement *out);
 
+/* True: the lease is live, but the primary refuses writes. */
+bool api_judge_refusal(const struct state *s, const struct service *svc, const struct api_promises *promises,
+                       struct api_judgement *out);
+
 /* Sets the way out for a site that asks for no lease. */
 void api_way_to_lease(const struct state *s, site_id site, struct api_judgement *out);
 /* The server at the primary's site is refused the lease: it is another database, an older copy, or runs without its guard. */

@@ -15,7 +15,6 @@
 /* Gates that a failover would pass by itself when the time comes: they say nothing about readiness. */
 #define GATES_OF_THE_MOMENT ((1u << GATE_HOLD_DOWN) | (1u << GATE_OPERATION) | (1u << GATE_PARALLEL))
 #define GATES_OF_A_STANDBY ((1u << GATE_TARGET) | (1u << GATE_STANDBY) | (1u << GATE_ABLE))
-#define REFUSED_MS_MIN 3000 /* a lease that was just granted opens its guard a moment later */
 
 void api_say(struct api_judgement *out, enum api_health health, const char *format, ...)
 {
@@ -350,40 +349,6 @@ static bool judge_promises(const struct state *s, service_id service, const stru
     return true;
 }
 
-/* The lease is live, but the primary's guard does not accept it, so nobody can write. */
-static bool judge_refusal(const struct state *s, const struct service *svc, const struct api_promises *promises,
-                          struct api_judgement *out)
-{
-    const char *primary = state_site_name(s, svc->primary);
-    bool epoch = text_equal(promises->refused, "epoch") || text_equal(promises->refused, "closed");
-
-    if (!lease_live(&svc->lease) || !service_enforced(svc) || is_a_standby(s, svc) ||
-        (promises->refused_ms < REFUSED_MS_MIN && promises->refused[0] == '\0'))
-        return false;
-    if (epoch) {
-        api_say(out, API_CRITICAL,
-                "PostgreSQL of %s refuses all writes: its lease_guard knows a later epoch than %" PRIu64
-                ", from another cluster",
-                primary, svc->lease.epoch);
-        api_way_out(out, "restart PostgreSQL at %s", primary);
-    } else if (promises->refused_why != NULL) {
-        api_say(out, API_CRITICAL, "PostgreSQL of %s refuses all writes, for %" PRId64 " s: %s", primary,
-                promises->refused_ms / 1000, promises->refused_why);
-        api_way_out(out, "correct that at %s: docs/runbook.md, \"refuses all writes\"", primary);
-    } else {
-        api_say(out, API_CRITICAL,
-                "PostgreSQL of %s refuses all writes, for %" PRId64 " s, though its lease is live%s%s", primary,
-                promises->refused_ms / 1000, promises->refused[0] != '\0' ? ": lease_guard says " : "",
-                promises->refused);
-        if (state_heard(s, svc->lease.holder))
-            api_way_out(out, "coordctl status at node %s, or PostgreSQL's log, shows the reason; or restart PostgreSQL",
-                        state_node_name(s, svc->lease.holder));
-        else /* the log still counts a ttl that was longer */
-            api_way_to_lease(s, svc->primary, out);
-    }
-    return true;
-}
-
 /* The lease is not enforced, and its holder opened the guard for that before it fell silent. A restart of PostgreSQL closes the guard: probes are then refused. */
 static bool judge_unattended(const struct state *s, const struct service *svc, const struct api_promises *promises,
                              struct api_judgement *out)
@@ -466,7 +431,7 @@ static void judge_service(const struct state *s, service_id service, const struc
         return;
     }
     if (api_judge_withheld(s, svc, promises, out) || judge_promises(s, service, promises, out) ||
-        api_judge_rival(s, svc, out) || judge_refusal(s, svc, promises, out) ||
+        api_judge_rival(s, svc, out) || (!is_a_standby(s, svc) && api_judge_refusal(s, svc, promises, out)) ||
         judge_unattended(s, svc, promises, out) || judge_silence(s, service, promises, now_ms, out) ||
         judge_address(s, service, now_ms, out))
         return;

@@ -1,4 +1,4 @@
-/* What status says of a primary that has no lease, and how it gets one. */
+/* What status says of a primary that has no lease or cannot use it, and how it gets one. */
 #include "api/api_internal.h"
 
 #include <inttypes.h>
@@ -10,6 +10,7 @@
 #include "core/standby.h"
 #include "core/verdict.h"
 
+#define REFUSED_MS_MIN 3000 /* a lease that was just granted opens its guard a moment later */
 #define COMPARE_SERVERS "compare all servers, as \"If the recovered log lacks a move\" in docs/members.md says"
 
 /* A removal or a recovery may have left the site without a member, and no coordd there could get the lease. */
@@ -368,5 +369,47 @@ bool api_judge_withheld(const struct state *s, const struct service *svc, const 
             state_site_name(s, svc->primary));
     api_way_out(out, "run coordctl status at another site, or start coordinators until a majority runs; only if no "
                      "other site is the primary: docs/lease_guard.md, Breaking the glass");
+    return true;
+}
+
+/* Without enforcement the guard needs no lease, and people may have stopped the writes themselves. Then only a write that the guard refuses counts. */
+static bool is_refused(const struct service *svc, const struct api_promises *promises)
+{
+    bool lasts = promises->refused_ms >= REFUSED_MS_MIN;
+
+    if (service_enforced(svc))
+        return lasts || promises->refused[0] != '\0';
+    return lasts && promises->refused_why == NULL && svc->lease.enforcement.known_index >= svc->enforced_index;
+}
+
+bool api_judge_refusal(const struct state *s, const struct service *svc, const struct api_promises *promises,
+                       struct api_judgement *out)
+{
+    const char *primary = state_site_name(s, svc->primary);
+    bool epoch = text_equal(promises->refused, "epoch") || text_equal(promises->refused, "closed");
+
+    if (!lease_live(&svc->lease) || !is_refused(svc, promises))
+        return false;
+    if (epoch) {
+        api_say(out, API_CRITICAL,
+                "PostgreSQL of %s refuses all writes: its lease_guard knows a later epoch than %" PRIu64
+                ", from another cluster or from before a restore (docs/disk.md)",
+                primary, svc->lease.epoch);
+        api_way_out(out, "restart PostgreSQL at %s", primary);
+    } else if (promises->refused_why != NULL) {
+        api_say(out, API_CRITICAL, "PostgreSQL of %s refuses all writes, for %" PRId64 " s: %s", primary,
+                promises->refused_ms / 1000, promises->refused_why);
+        api_way_out(out, "correct that at %s: docs/runbook.md, \"refuses all writes\"", primary);
+    } else {
+        api_say(out, API_CRITICAL,
+                "PostgreSQL of %s refuses all writes, for %" PRId64 " s, though its lease is live%s%s", primary,
+                promises->refused_ms / 1000, promises->refused[0] != '\0' ? ": lease_guard says " : "",
+                promises->refused);
+        if (state_heard(s, svc->lease.holder))
+            api_way_out(out, "coordctl status at node %s, or PostgreSQL's log, shows the reason; or restart PostgreSQL",
+                        state_node_name(s, svc->lease.holder));
+        else /* the log still counts a ttl that was longer */
+            api_way_to_lease(s, svc->primary, out);
+    }
     return true;
 }

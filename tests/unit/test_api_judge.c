@@ -386,6 +386,10 @@ TEST_ON(a_server_that_refuses_its_lease_is_critical, struct core *k)
     assert_string_equal(judge_with(k, &seen)->way_out, "restart PostgreSQL at site-a");
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
+    assert_accepted(core_renew(k, false), k); /* by now the pause should have opened the guard */
+    assert_int_equal(judge_with(k, &seen)->health, API_CRITICAL);
+    seen.refused_ms = 0;
+    assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
 }
 
 /* Another restart would not help. */
