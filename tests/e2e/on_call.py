@@ -161,9 +161,12 @@ def a_move_waits_for_its_standby_and_then_for_dns(stage: Stage) -> None:
     reader.node.ctl_text("apply", "-f", str(lab.services_file))
     lab.with_nothing_under_way(lab.a.kill)
     reader.sees("waits for approval")
+    block = lab.server("site-b").data_dir / "postgresql.auto.conf.tmp"
+    block.mkdir()  # the sever fails until the server is frozen; frozen first, it would soon make approve refuse
+    reader.types("approve")
     standby = lab.server("site-b").pids()
     send(signal.SIGSTOP, standby)
-    reader.types("approve")
+    block.rmdir()
     reader.sees("waits for a standby")
     send(signal.SIGCONT, standby)
     reader.sees("waits for the action").types("skip")
