@@ -139,6 +139,8 @@ def run_again(total: Result) -> Result:
     """Runs each test that failed beside others once more, alone. If it passes it is reported as unsteady, since something in it is still wrong."""
     passed = {argv: subprocess.run(argv, cwd=SOURCE, stdin=subprocess.DEVNULL, check=False).returncode == 0 for argv in set(total.alone.values())}
     unsteady = [name for name in total.failed if passed.get(total.alone.get(name))]
+    for name, reason in total.reasons.items():  # a CI server may keep only the end of the output
+        print(f"first try: {name}: {reason}")
     for name in unsteady:
         print(f"unsteady: {name}: failed beside other tests, passed by itself", flush=True)
     return Result(total.passed + len(unsteady), total.skipped, [name for name in total.failed if name not in unsteady])

@@ -52,7 +52,9 @@ class Job:
             return Result(skipped=1)
         if done.returncode == 0:
             return Result(passed=1)
-        return Result(failed=[self.name], alone={} if done.returncode == BREACH else {self.name: self.command})
+        reason = re.search(r"FAILED after.{,300}", done.stdout)
+        return Result(failed=[self.name], alone={} if done.returncode == BREACH else {self.name: self.command},
+                      reasons={self.name: reason[0]} if reason else {})
 
 
 def run(jobs: list[Job], per_core: float = 2) -> Result:
