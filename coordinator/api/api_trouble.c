@@ -301,7 +301,8 @@ void api_judge_executors(const struct state *s, const struct service *svc, struc
     for (const struct member *m = s->members; out->health != API_OK && m < s->members + NODES_MAX; m++) {
         const struct opinion *own = service_own_opinion(s, svc, m->site);
 
-        if (!m->heard || own->word != OPINION_UP || own->obstacle != OBSTACLE_SILENT ||
+        if (!m->heard || own->word != OPINION_UP ||
+            (own->obstacle != OBSTACLE_SILENT && own->obstacle != OBSTACLE_OTHER_SERVICE) ||
             m->id == svc->views[m->site].executor ||
             service_opinion(s, svc, m->site, m->id)->obstacle == OBSTACLE_NO_SOCKET)
             continue;

@@ -119,6 +119,7 @@ struct command_opinion {
     service_id service;
     site_id site;
     struct opinion opinion;
+    bool beside_server; /* the node's own server is the one that answers at the site's address */
 };
 struct command_executor_set {
     service_id service;

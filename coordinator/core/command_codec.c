@@ -123,6 +123,7 @@ static void visit_opinion(struct codec *c, struct command *m)
     codec_service(c, &m->opinion.service);
     codec_site(c, &m->opinion.site);
     codec_opinion(c, &m->opinion.opinion);
+    codec_bool(c, &m->opinion.beside_server);
 }
 
 static void visit_executor_set(struct codec *c, struct command *m)

@@ -284,10 +284,8 @@ void fsm_opinion(struct state *s, const struct command *c, struct outcome *o)
     }
     if (known->obstacle != in->opinion.obstacle)
         obstacle_changed(s, in, known->obstacle);
-    /* Only a change is news: a node that has not asked its guard yet repeats its last obstacle. */
-    if (in->node == svc->views[in->site].executor && in->opinion.obstacle == OBSTACLE_NONE &&
-        known->obstacle != OBSTACLE_NONE)
-        svc->views[in->site].last_able = in->node;
+    if (in->beside_server && in->node == svc->views[in->site].executor)
+        svc->views[in->site].beside_server = in->node;
     rival_on_opinion(s, in, known);
     *known = in->opinion;
     if (view_is_seen(&svc->views[in->site], &in->opinion, in->config_version))

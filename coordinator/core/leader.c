@@ -196,14 +196,14 @@ static bool may_have_server(const struct state *s, const struct service *svc, si
            svc->views[site].opinions[slot].obstacle != OBSTACLE_NO_SOCKET;
 }
 
-/* The executor while it can work, else the node that last could, else the first that lists the service. Only the executor asks its guard, so a node that
+/* The node that is known to have the server, else the executor while it can work, else the first that lists the service. Only the executor asks its guard, so a node that
  * lists the service by mistake looks like one whose server is stopped. Any other node of the site can still give promises, so it is the last choice. */
 static node_id node_beside_server(const struct state *s, const struct service *svc, site_id site)
 {
+    if (may_have_server(s, svc, site, svc->views[site].beside_server))
+        return svc->views[site].beside_server;
     if (service_site_heard(s, svc, site) && service_own_opinion(s, svc, site)->obstacle == OBSTACLE_NONE)
         return svc->views[site].executor;
-    if (may_have_server(s, svc, site, svc->views[site].last_able))
-        return svc->views[site].last_able;
     for (unsigned i = 0; i < NODES_MAX; i++)
         if (may_have_server(s, svc, site, s->members[i].id))
             return s->members[i].id;

@@ -78,7 +78,7 @@ static uint64_t view_opinions(const struct site_view *v)
 
 static bool view_is_set(const struct site_view *v)
 {
-    return v->executor != 0 || v->executor_index != 0 || v->last_able != 0 || v->verdict != VERDICT_UNKNOWN ||
+    return v->executor != 0 || v->executor_index != 0 || v->beside_server != 0 || v->verdict != VERDICT_UNKNOWN ||
            v->evidence != 0 || v->verdict_ms != 0 || v->unreceived_ms != 0 || v->aborted_ms != 0 ||
            v->switched_ms != 0 || v->rejoin_until_ms != 0 || v->behind || v->left_behind || v->rival || v->stands_in ||
            v->forgotten_epoch != 0 || v->closed_for_good || v->unseen_version != 0 || v->led_in != 0 ||
@@ -91,7 +91,7 @@ static void visit_view(struct codec *c, struct site_view *v)
 
     codec_u64(c, &v->executor);
     codec_u64(c, &v->executor_index);
-    codec_u64(c, &v->last_able);
+    codec_u64(c, &v->beside_server);
     for (unsigned i = 0; i < NODES_MAX; i++) {
         if (opinions >> i & 1)
             codec_opinion(c, &v->opinions[i]);

@@ -47,7 +47,7 @@ enum verdict { VERDICT_LIST(ENUM_NAME) VERDICT_COUNT };
 struct site_view {
     node_id executor;                   /* the one node that renews, fences and promotes here; 0: none yet */
     uint64_t executor_index;            /* the entry that named the executor */
-    node_id last_able;                  /* the last executor that found the server without an obstacle; 0: none has */
+    node_id beside_server;              /* the last executor whose server answered at the site's address; 0: none */
     struct opinion opinions[NODES_MAX]; /* by member slot */
     enum verdict verdict;
     uint8_t evidence;        /* the verdict's evidence, a bit per evidence_kind */

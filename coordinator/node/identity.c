@@ -15,5 +15,12 @@ void identity_on_guard(struct identity *id, uint64_t system, instance_id instanc
         match = IDENTITY_SAME;
     else if (id->probed && id->instance == instance)
         match = IDENTITY_OTHER;
-    *id = (struct identity){ .system = system, .instance = instance, .directory = directory, .match = match };
+    *id = (struct identity){
+        .system = system, .instance = instance, .directory = directory, .at_address = id->at_address, .match = match
+    };
+}
+
+bool identity_is_at_address(const struct identity *id)
+{
+    return id->instance != 0 && id->at_address == id->instance;
 }

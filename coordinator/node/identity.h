@@ -17,12 +17,14 @@ struct identity {
     instance_id instance;
     directory_id directory;
 
-    bool probed;               /* a probe was answered since then, */
-    instance_id at_address;    /* by this life of a server */
+    bool probed;               /* a probe was answered since then */
+    instance_id at_address;    /* the life that answered the last probe */
     enum identity_match match; /* holds for `directory`, also while its server is stopped */
 };
 
 void identity_on_probe(struct identity *id, instance_id instance);
 void identity_on_guard(struct identity *id, uint64_t system, instance_id instance, directory_id directory);
+/* The last probe reached the life that the guard named last. Unlike `match`, this ends as soon as another server answers at the address. */
+bool identity_is_at_address(const struct identity *id);
 
 #endif

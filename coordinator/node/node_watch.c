@@ -29,12 +29,22 @@ struct node_look node_look_of(const struct node *n, const struct sight *sight, u
 
 /* A function of its own: a command takes 84 KiB of stack, and a hardened build touches every page of a frame
  * at each call. */
+/* This node is the executor and has the site's server, and the log does not know the latter yet. */
+static bool has_found_server(const struct node *n, service_id service, site_id site)
+{
+    const struct site_view *view = &n->state->services[service].views[site];
+
+    return view->executor == n->config.self && view->beside_server != n->config.self &&
+           identity_is_at_address(&n->holder.services[service].identity);
+}
+
 static void submit_opinion(struct node *n, service_id service, site_id site, const struct node_look *look)
 {
     struct command c;
 
     command_clear(&c, COMMAND_OPINION);
-    c.opinion = (struct command_opinion){ n->config.self, look->config_version, service, site, look->opinion };
+    c.opinion = (struct command_opinion){ n->config.self, look->config_version, service,
+                                          site,           look->opinion,        has_found_server(n, service, site) };
     node_submit_unheeded(n, &c, REPORT_DEADLINE_MS, &n->services[service].reporting[site]);
 }
 
@@ -116,7 +126,7 @@ void node_look_changed(struct node *n, service_id service, site_id site)
     /* The last obstacle stands until the guard is asked again. NO_SOCKET does not: it would keep this node from being the executor, and only that one asks. */
     if (now.opinion.obstacle == OBSTACLE_UNKNOWN && view->opinions[slot].obstacle != OBSTACLE_NO_SOCKET)
         now.opinion.obstacle = view->opinions[slot].obstacle;
-    if (view_lacks(view, (unsigned)slot, &now.opinion, now.config_version))
+    if (view_lacks(view, (unsigned)slot, &now.opinion, now.config_version) || has_found_server(n, service, site))
         submit_opinion(n, service, site, &now);
 }
 

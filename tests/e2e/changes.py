@@ -56,3 +56,26 @@ def a_renamed_service_fails_over(stage: Stage) -> None:
     lab.until(lambda: witness.status()["services"][0]["health"] == "ok", 90, "the end of the warning")
     lab.a.kill()
     lab.until(lambda: lab.b.address in lab.dns.addresses() and lab.try_write("site-b"), 60, "DNS and writes at site-b")
+
+
+@scenario(suite="on-call", nodes=("a1", "b1", "b2", "c1", "c2"), timing=QUIET)
+def an_old_entry_at_the_sites_first_node_does_not_displace_the_second(stage: Stage) -> None:
+    """The server has moved from the host of b1 to that of b2."""
+    lab, old, new = stage.lab, stage.lab.node("b1"), stage.lab.node("b2")
+    entry = re.search(r"local:\n(  .*\n)+", old.config_text())[0]
+
+    def await_executor(name: str, ready: bool) -> None:
+        lab.until(lambda: {"executor": name, "ready": ready}.items() <= lab.node("c1").service()["sites"][1].items(), 60, f"{name} as the executor")
+
+    old.kill()
+    new.kill()
+    edit(old.config_file, re.escape(entry), entry.replace("/site-b/", "/gone/"))
+    edit(new.config_file, r"\Z", entry)
+    new.start()
+    await_executor("b2", True)
+    old.start()
+    lab.await_ready(60)
+    new.kill()
+    await_executor("b1", False)
+    new.start()
+    await_executor("b2", True)

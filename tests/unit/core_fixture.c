@@ -271,7 +271,7 @@ bool core_canary(struct core *k, node_id node, enum role role, enum canary canar
     const struct opinion opinion = { .word = OPINION_UP, .role = role, .canary = canary, .obstacle = OBSTACLE_NONE };
 
     core_command(k, COMMAND_OPINION)->opinion =
-        (struct command_opinion){ node, k->state.config_version, APP, A, opinion };
+        (struct command_opinion){ node, k->state.config_version, APP, A, opinion, false };
     return core_apply(k);
 }
 

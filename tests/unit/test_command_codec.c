@@ -87,6 +87,7 @@ static void full_command(struct command *c, enum command_kind kind)
         break;
     case COMMAND_OPINION:
         full_opinion(&c->opinion.opinion);
+        c->opinion.beside_server = true;
         break;
     case COMMAND_GATES_NOTED:
         c->gates_noted.gates = GATES_ALL;
@@ -153,7 +154,7 @@ static const struct {
     PART(COMMAND_QUORUM_BACK, quorum_back, 0),
     PART(COMMAND_NODE_STARTED, node_started, 7),
     PART(COMMAND_CLUSTER_VERSION, cluster_version, 0),
-    PART(COMMAND_OPINION, opinion, 6 + PADDING_OPINION),
+    PART(COMMAND_OPINION, opinion, 6 + 7 + PADDING_OPINION),
     PART(COMMAND_EXECUTOR_SET, executor_set, 6),
     PART(COMMAND_GRANT, grant, 6 + PADDING_ENFORCEMENT),
     PART(COMMAND_RENEW, renew, 7 + 4 + PADDING_ENFORCEMENT),

@@ -92,6 +92,14 @@ static void report(struct core *k, node_id node, enum obstacle obstacle)
     assert_accepted(core_apply(k), k);
 }
 
+static void report_server(struct core *k, node_id node)
+{
+    core_command(k, COMMAND_OPINION)->opinion = (struct command_opinion){
+        .node = node, .service = APP, .site = B, .opinion.obstacle = OBSTACLE_NONE, .beside_server = true
+    };
+    assert_accepted(core_apply(k), k);
+}
+
 static void assert_named(struct core *k, node_id node)
 {
     assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET));
@@ -106,7 +114,8 @@ static void move_server(struct core *k)
     k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_named(k, 15);
-    report(k, 15, OBSTACLE_NONE);
+    report_server(k, 15);
+    report_server(k, NODE_B); /* late, and it is no longer the executor */
     assert_accepted(core_heard(k, NODE_B, true), k);
 }
 
@@ -125,8 +134,7 @@ TEST_ON(the_node_that_last_had_the_server_gets_its_place_back_after_a_reboot, st
     report(k, 15, OBSTACLE_SILENT);
     assert_accepted(core_heard(k, 15, false), k);
     assert_named(k, NODE_B);
-    report(k, NODE_B, OBSTACLE_NONE); /* repeated from before the move */
-    report(k, NODE_B, OBSTACLE_SILENT);
+    report(k, NODE_B, OBSTACLE_NONE); /* of a server that the site's address does not lead to */
     assert_accepted(core_heard(k, 15, true), k);
     assert_named(k, 15);
 }

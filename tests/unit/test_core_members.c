@@ -512,7 +512,8 @@ static bool finds_canary_at_b(struct core *k, epoch_t epoch, uint32_t timeline)
         core_app(k)->config_version,
         0,
         B,
-        { .word = OPINION_UP, .role = ROLE_PRIMARY, .later_timeline = timeline, .later_epoch = epoch }
+        { .word = OPINION_UP, .role = ROLE_PRIMARY, .later_timeline = timeline, .later_epoch = epoch },
+        false
     };
     assert_accepted(core_apply(k), k);
     return core_app(k)->views[B].stands_in;
@@ -540,7 +541,7 @@ TEST_ON(a_canary_of_a_forgotten_epoch_makes_a_stand_in, struct core *k)
     assert_false(finds_canary_at_b(k, 0, 0) || finds_canary_at_b(k, epoch + GENERATION_EPOCHS, 4));
     app->views[B].executor = NODE_B;
     core_command(k, COMMAND_OPINION)->opinion = (struct command_opinion){
-        NODE_B, app->config_version, 0, B, { .word = OPINION_UP, .role = ROLE_STANDBY, .streaming = true }
+        NODE_B, app->config_version, 0, B, { .word = OPINION_UP, .role = ROLE_STANDBY, .streaming = true }, false
     };
     assert_accepted(core_apply(k), k);
     assert_int_equal(app->views[B].forgotten_epoch, 0); /* it was rebuilt */

@@ -8,7 +8,7 @@ AROUND_EACH_TEST(core_setup, core_teardown);
 static void b_reports(struct core *k, enum role role, enum obstacle obstacle)
 {
     core_command(k, COMMAND_OPINION)->opinion = (struct command_opinion){
-        NODE_B, k->state.config_version, APP, B, { .word = OPINION_UP, .role = role, .obstacle = obstacle }
+        NODE_B, k->state.config_version, APP, B, { .word = OPINION_UP, .role = role, .obstacle = obstacle }, false
     };
     assert_accepted(core_apply(k), k);
 }
@@ -111,7 +111,8 @@ static void glass_is_seen(struct core *k, uint32_t timeline)
                                   k->state.config_version,
                                   APP,
                                   B,
-                                  { .word = OPINION_UP, .role = ROLE_PRIMARY, .glass_timeline = timeline } };
+                                  { .word = OPINION_UP, .role = ROLE_PRIMARY, .glass_timeline = timeline },
+                                  false };
     assert_accepted(core_apply(k), k);
 }
 

@@ -16,7 +16,8 @@ static bool b_says(struct core *k, bool streaming)
                                   k->state.config_version,
                                   APP,
                                   B,
-                                  { .word = OPINION_UP, .role = ROLE_STANDBY, .ready = true, .streaming = streaming } };
+                                  { .word = OPINION_UP, .role = ROLE_STANDBY, .ready = true, .streaming = streaming },
+                                  false };
     return core_apply(k);
 }
 

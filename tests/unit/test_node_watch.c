@@ -30,6 +30,8 @@ static void wake(void *ctx)
     (void)ctx;
 }
 
+static instance_id at_guard, at_address;
+
 /* The node at B probes `seen` at its own server, whose guard says `timeline`. Does it report anything that the log does not have? */
 static bool reports(struct core *k, struct opinion seen, uint32_t timeline)
 {
@@ -42,7 +44,8 @@ static bool reports(struct core *k, struct opinion seen, uint32_t timeline)
     n->state = &k->state;
     n->acts_from = catching_up ? 0 : 1;
     n->holder.services[APP] = (struct holder_service){ .local = true, .timeline = timeline };
-    n->holder.services[APP].identity.match = match;
+    n->holder.services[APP].identity =
+        (struct identity){ .instance = at_guard, .at_address = at_address, .match = match };
     n->holder.services[APP].obstacle = match != IDENTITY_UNKNOWN ? OBSTACLE_NONE : OBSTACLE_UNKNOWN;
     node_look_changed(n, APP, B);
     reported = n->services[APP].reporting[B];
@@ -76,6 +79,20 @@ TEST_ON(a_node_that_has_got_a_guard_socket_says_so_before_it_has_asked_the_guard
     assert_false(reports(k, *logged, 0));
     logged->obstacle = OBSTACLE_NO_SOCKET;
     assert_true(reports(k, *logged, 0));
+}
+
+TEST_ON(an_executor_says_once_that_its_server_is_the_one_at_the_address, struct core *k)
+{
+    struct opinion logged = *service_own_opinion(&k->state, core_app(k), B);
+
+    at_guard = 7;
+    at_address = 8;
+    assert_false(reports(k, logged, 0));
+    at_address = 7;
+    assert_true(reports(k, logged, 0));
+    core_app(k)->views[B].beside_server = NODE_B;
+    assert_false(reports(k, logged, 0));
+    at_guard = at_address = 0;
 }
 
 /* Power has failed everywhere, the primary stays dead, and coordd is up before PostgreSQL. */
