@@ -395,7 +395,8 @@ bool api_judge_refusal(const struct state *s, const struct service *svc, const s
                 "PostgreSQL of %s refuses all writes: its lease_guard knows a later epoch than %" PRIu64
                 ", from another cluster or from before a restore (docs/disk.md)",
                 primary, svc->lease.epoch);
-        api_way_out(out, "restart PostgreSQL at %s", primary);
+        /* A restart makes the guard forget that epoch, which may be that of a move. */
+        api_way_out(out, "make sure that every other server is a standby; then restart PostgreSQL at %s", primary);
     } else if (promises->refused_why != NULL) {
         api_say(out, API_CRITICAL, "PostgreSQL of %s refuses all writes, for %" PRId64 " s: %s", primary,
                 promises->refused_ms / 1000, promises->refused_why);
@@ -406,7 +407,9 @@ bool api_judge_refusal(const struct state *s, const struct service *svc, const s
                 promises->refused_ms / 1000, promises->refused[0] != '\0' ? ": lease_guard says " : "",
                 promises->refused);
         if (state_heard(s, svc->lease.holder))
-            api_way_out(out, "coordctl status at node %s, or PostgreSQL's log, shows the reason; or restart PostgreSQL",
+            api_way_out(out,
+                        "coordctl status at node %s, or PostgreSQL's log, shows the reason; or restart PostgreSQL, if "
+                        "every other server is a standby",
                         state_node_name(s, svc->lease.holder));
         else /* the log still counts a ttl that was longer */
             api_way_to_lease(s, svc->primary, out);

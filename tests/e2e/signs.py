@@ -143,7 +143,8 @@ def a_server_that_knows_a_later_epoch_is_named_until_it_is_restarted(stage: Stag
         guard.sendall(b"close epoch=99\n")
         stage.expect(guard.recv(100) == b"ok\n", "its guard has closed epoch 99")
     said = summaries_until(stage, "site-a", "knows a later epoch")
-    stage.expect(lab.node("site-a").service()["way_out"] == "restart PostgreSQL at site-a", f"its own node knows why: {said[-1]}")
+    stage.expect(lab.node("site-a").service()["way_out"] == "make sure that every other server is a standby; then restart PostgreSQL at site-a",
+                 f"its own node knows why: {said[-1]}")
     said = summaries_until(stage, "site-c", "refuses all writes, for ")
     stage.expect(lab.node("site-c").service()["health"] == "critical", f"every other node sees it: {said[-1]}")
     stage.expect("coordctl status at node a1" in lab.node("site-c").service()["way_out"], "and sends the operator to that node")

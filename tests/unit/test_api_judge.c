@@ -383,12 +383,15 @@ TEST_ON(a_server_that_refuses_its_lease_is_critical, struct core *k)
     assert_non_null(strstr(judge_with(k, &seen)->way_out, "coordctl status at node a1"));
     text_set(seen.refused, sizeof seen.refused, "epoch"); /* as the node beside it knows */
     assert_non_null(strstr(judge_with(k, &seen)->summary, "knows a later epoch than 1, from another cluster"));
-    assert_string_equal(judge_with(k, &seen)->way_out, "restart PostgreSQL at site-a");
+    assert_string_equal(judge_with(k, &seen)->way_out,
+                        "make sure that every other server is a standby; then restart PostgreSQL at site-a");
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
     assert_accepted(core_renew(k, false), k); /* by now the pause should have opened the guard */
     assert_int_equal(judge_with(k, &seen)->health, API_CRITICAL);
-    seen.refused_ms = 0;
+    seen.refused_why = "read-only"; /* people have stopped the writes themselves */
+    assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
+    seen = (struct api_promises){ .serving = SERVING_BY_LOG, .refused = "epoch" };
     assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
 }
 
@@ -578,14 +581,6 @@ TEST_ON(of_two_blocked_sites_status_names_the_one_that_the_leader_would_take, st
     core_lose_a(k);
     assert_says(judge(k)->summary, "site-c");
     assert_says(judge(k)->way_out, "coordctl promote site-c");
-}
-
-TEST_ON(status_does_not_deny_a_write_that_a_node_has_seen, struct core *k)
-{
-    assert_accepted(core_heard(k, NODE_A, false) && core_expire(k), k);
-    assert_says(judge(k)->summary, "nothing is written");
-    assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
-    assert_says(judge(k)->summary, "a write without a lease was seen");
 }
 
 TEST_ON(a_closed_guard_beside_a_silent_node_is_not_cured_by_a_restart_of_postgres, struct core *k)

@@ -402,6 +402,16 @@ TEST_ON(a_silent_guard_may_mean_that_the_wrong_node_lists_the_service, struct co
     assert_null(strstr(judge(k)->summary, "out of local:"));
     k->state.members[neighbour].site = B;
     assert_says(judge(k)->summary, "take the service out of local: at node");
+    at_b[state_member_slot(&k->state, NODE_B)].obstacle = OBSTACLE_OTHER_SERVICE;
+    assert_says(judge(k)->summary, "take the service out of local: at node");
     at_b[neighbour].obstacle = OBSTACLE_NO_SOCKET;
     assert_null(strstr(judge(k)->summary, "out of local:"));
+}
+
+TEST_ON(status_does_not_deny_a_write_that_a_node_has_seen, struct core *k)
+{
+    assert_accepted(core_heard(k, NODE_A, false) && core_expire(k), k);
+    assert_says(judge(k)->summary, "nothing is written");
+    assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
+    assert_says(judge(k)->summary, "a write without a lease was seen");
 }
