@@ -27,8 +27,6 @@ struct node_look node_look_of(const struct node *n, const struct sight *sight, u
                                .config_version = config_version };
 }
 
-/* A function of its own: a command takes 84 KiB of stack, and a hardened build touches every page of a frame
- * at each call. */
 /* This node is the executor and has the site's server, and the log does not know the latter yet. */
 static bool has_found_server(const struct node *n, service_id service, site_id site)
 {
@@ -38,6 +36,8 @@ static bool has_found_server(const struct node *n, service_id service, site_id s
            identity_is_at_address(&n->holder.services[service].identity);
 }
 
+/* A function of its own: a command takes 84 KiB of stack, and a hardened build touches every page of a frame
+ * at each call. */
 static void submit_opinion(struct node *n, service_id service, site_id site, const struct node_look *look)
 {
     struct command c;
