@@ -18,6 +18,7 @@ from typing import Callable
 
 from lab import postgres
 from lab.coord import CoordNode, Member, place_of
+from lab.files import edit
 from lab.ledger import Ack, Count, Writer, count
 from lab.machine import switched_off_by
 from lab.nameserver import SERVICE_NAME, ZONE, NameServer
@@ -247,8 +248,7 @@ class Lab:
             self.await_in_sync("site-b")
 
     def apply_mode(self, mode: str) -> None:
-        text = self.services_file.read_text(encoding="utf-8")
-        self.services_file.write_text(text.replace(f"mode: {self.mode}", f"mode: {mode}", 1), encoding="utf-8")
+        edit(self.services_file, f"mode: {self.mode}", f"mode: {mode}", 1)
         self.mode = mode
         self.node("site-c").ctl_text("apply", "-f", str(self.services_file))
 

@@ -3,16 +3,12 @@ from __future__ import annotations
 
 import re
 import subprocess
-from pathlib import Path
 
+from lab.files import append, edit
 from lab.nameserver import KEY_NAME, SERVICE_NAME, ZONE
 from tests.e2e.scenario import Stage, scenario
 from tests.e2e.three_databases import THREE
 from tests.e2e.wrong_servers import QUIET
-
-
-def edit(file: Path, pattern: str, replacement: str) -> None:
-    file.write_text(re.sub(pattern, replacement, file.read_text(encoding="utf-8")), encoding="utf-8")
 
 
 @scenario(suite="on-call", timing=QUIET, **THREE)  # the burst of WAL may stall a slow machine
@@ -21,7 +17,7 @@ def the_partners_site_is_retired(stage: Stage) -> None:
     apply = ("apply", "-f", str(lab.services_file))
     lab.replicate("sync")  # first: without a slot site-d cannot stay the partner
     lab.stream_from_slot("site-d")
-    edit(lab.services_file, r"      - site: site-b\n(        .*\n)+", "")
+    edit(lab.services_file, re.search(r"      - site: site-b\n(        .*\n)+", lab.services_file.read_text(encoding="utf-8"))[0], "")
     stage.expect("first stop PostgreSQL there" in stage.ctl_refused("site-c", *apply), "the partner cannot be taken out")
     lab.server("site-b").stop()
     lab.until(lambda: "site-d holds every acknowledged write" in witness.ctl_text("status"), 30, "another partner")
@@ -69,8 +65,8 @@ def an_old_entry_at_the_sites_first_node_does_not_displace_the_second(stage: Sta
 
     old.kill()
     new.kill()
-    edit(old.config_file, re.escape(entry), entry.replace("/site-b/", "/gone/"))
-    edit(new.config_file, r"\Z", entry)
+    edit(old.config_file, entry, entry.replace("/site-b/", "/gone/"))
+    append(new.config_file, entry)
     new.start()
     await_executor("b2", True)
     old.start()

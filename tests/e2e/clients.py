@@ -10,6 +10,7 @@ import time
 
 import psycopg2
 
+from lab.files import edit
 from lab.ledger import Writer
 from lab.network import API_PORT, POSTGRES_PORT
 from lab.postgres import USER
@@ -159,5 +160,5 @@ def a_pooler_is_refused_as_the_address_of_a_server(stage: Stage) -> None:
     start_program(lab, "pgbouncer", ["pgbouncer"], "[databases]\ncoord = host={a} port={port} user=coord\n[pgbouncer]\nlisten_addr = {a}\nlisten_port = {pooler}\n"
                                                    "unix_socket_dir =\nauth_type = any\nignore_startup_parameters = options\n")
     lab.until(lambda: "process up" in (lab.work / "log/pgbouncer.log").read_text(encoding="utf-8"), 20, "PgBouncer listens")
-    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace(f"port: {POSTGRES_PORT}", f"port: {POOLER_PORT}", 1), encoding="utf-8")
+    edit(lab.services_file, f"port: {POSTGRES_PORT}", f"port: {POOLER_PORT}", 1)
     stage.expect("a pooler answers there" in stage.ctl_refused("site-c", "apply", "-f", str(lab.services_file)), "apply says what is wrong")

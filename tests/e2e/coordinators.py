@@ -5,6 +5,7 @@ import signal
 import time
 from pathlib import Path
 
+from lab.files import edit
 from lab.network import SITES
 from lab.processes import send
 from tests.e2e.rejoins import await_whole
@@ -152,7 +153,7 @@ def a_node_with_a_slower_timing_in_its_file_stays_in_contact(stage: Stage) -> No
     """At the pace of its file, it would be heard for less than one second in three."""
     lab, node = stage.lab, stage.lab.node("site-b")
     node.kill()
-    node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace("timing: metro", "timing: cautious"), encoding="utf-8")
+    edit(node.config_file, "timing: metro", "timing: cautious")
     node.start()
     lab.until(lambda: "write timing: metro" in node.ctl_text("status"), 30, "the way out")
 

@@ -8,6 +8,7 @@ import signal
 import time
 from pathlib import Path
 
+from lab.files import append, edit
 from lab.machine import Machine
 from lab.network import POSTGRES_PORT
 from lab.postgres import BIN, PostgresSite
@@ -29,12 +30,12 @@ def freeze_site_a_with_an_agent(stage: Stage, prelude: str = "") -> None:
     """The agent is fence_pids. It runs `prelude` before it does what it is asked."""
     lab, b1 = stage.lab, stage.lab.node("site-b")
     agent, pids, machine_id = shutil.copy(Path(__file__).with_name("fence_pids"), lab.work), lab.work / "pids", lab.work / "machine-id"
-    Path(agent).write_text(Path(agent).read_text(encoding="utf-8").replace("\nrunning=", f"\n{prelude}\nrunning="), encoding="utf-8")
+    edit(Path(agent), "\nrunning=", f"\n{prelude}\nrunning=")
     machine_id.write_text("the-processes-of-site-a\n", encoding="utf-8")
     pids.write_text(f"{lab.server('site-a').child.pid}\n", encoding="utf-8")
     line = f'  - {{ name: kill-site-a, run: [ "{agent}" ], options: [ "pids={pids}", machine=the-processes-of-site-a ] }}\n'
     b1.kill()
-    b1.config_file.write_text(b1.config_file.read_text(encoding="utf-8").replace("programs:\n", "programs:\n" + line), encoding="utf-8")
+    edit(b1.config_file, "programs:\n", "programs:\n" + line)
     b1.start()
     fence_site_a_by(stage, "kill-site-a", machine_id)
 
@@ -104,10 +105,9 @@ def add_a_service_at_site_a(stage: Stage) -> PostgresSite:
     config = lab.node("site-a").config_file
     local = (f'  - {{ service: other, data_dir: {primary.data_dir}, bin_dir: {BIN}, guard_socket: {primary.guard_socket}, '
              f'conninfo: "{primary.conninfo("coord_local", "coord", local=True)}" }}\n')
-    config.write_text(config.read_text(encoding="utf-8").replace("local:\n", "local:\n" + local), encoding="utf-8")
+    edit(config, "local:\n", "local:\n" + local)
     sites = ", ".join(f"{{ site: {server.site}, postgres: {{ host: {server.address}, port: {POSTGRES_PORT}, user: coord }} }}" for server in pair)
-    with open(lab.services_file, "a", encoding="utf-8") as services:
-        services.write(f"  - {{ name: other, profile: metro, mode: shadow, primary: site-a, sites: [ {sites} ] }}\n")
+    append(lab.services_file, f"  - {{ name: other, profile: metro, mode: shadow, primary: site-a, sites: [ {sites} ] }}\n")
     return primary
 
 

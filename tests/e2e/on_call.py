@@ -10,6 +10,7 @@ from pathlib import Path
 
 import psycopg2
 
+from lab.files import edit
 from lab.nameserver import ZONE
 from lab.postgres import USER
 from lab.processes import send
@@ -96,7 +97,7 @@ def a_second_failure_meets_the_lockout(stage: Stage) -> None:
 @scenario(suite="on-call")
 def a_service_in_shadow_moves_on_a_persons_word(stage: Stage) -> None:
     lab, reader = stage.lab, Reader(stage)
-    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace("mode: auto", "mode: shadow"), encoding="utf-8")
+    edit(lab.services_file, "mode: auto", "mode: shadow")
     reader.node.ctl_text("apply", "-f", str(lab.services_file))
     lab.until(lambda: reader.node.service()["lease"]["enforcement"] == "none", 30, "a lease that is not enforced")
     lab.with_nothing_under_way(lab.a.kill)
@@ -240,7 +241,7 @@ def coordd_may_be_stopped_as_soon_as_a_second_pause_has_returned(stage: Stage) -
 @scenario(suite="on-call", profile="region")
 def coordd_may_be_stopped_as_soon_as_shadow_is_applied(stage: Stage) -> None:
     file = stage.lab.services_file
-    file.write_text(file.read_text(encoding="utf-8").replace("mode: auto", "mode: shadow"), encoding="utf-8")
+    edit(file, "mode: auto", "mode: shadow")
     stage.lab.node("site-a").ctl_text("apply", "-f", str(file))
     writes_without_coordd(stage)
 

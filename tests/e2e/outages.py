@@ -8,6 +8,7 @@ from typing import Iterator
 
 import yaml
 
+from lab.files import edit
 from lab.postgres import USER
 from tests.e2e.databases import lock_catalog
 from tests.e2e.scenario import Stage, scenario
@@ -111,7 +112,7 @@ def people_are_told_by_another_node_when_the_leader_does_not_reach_them(stage: S
         own = shutil.copy2(lab.work / "chat", lab.work / "closed")
         shutil.chown(own, USER)
         own.write_text("http://127.0.0.1:9/chat\n", encoding="utf-8")
-        node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace(str(lab.work / "chat"), str(own)), encoding="utf-8")
+        edit(node.config_file, str(lab.work / "chat"), str(own))
         node.kill()
         since = node.log.stat().st_size
         node.start()

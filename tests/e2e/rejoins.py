@@ -6,6 +6,7 @@ import shutil
 import time
 from typing import Callable
 
+from lab.files import edit
 from lab.postgres import BIN, USER
 from tests.e2e.scenario import Stage, scenario
 
@@ -61,7 +62,7 @@ def a_rejoin_that_a_person_has_completed_is_cleaned_up(stage: Stage) -> None:
     logged = lab.node("site-a").log.stat().st_size
     lab.node("site-a").start()
     lab.node("site-a").await_log("event=rejoin_failed", logged, 60)
-    settings.write_text(settings.read_text(encoding="utf-8").replace("max_connections = 15\n", ""), encoding="utf-8")
+    edit(settings, "max_connections = 15\n", "")
     stage.expect(left.exists(), "the rejoin has left its directory")
     old.start_without_waiting()  # coordd starts it too, and may be faster
     lab.until(lambda: not left.exists(), 120, "that directory is removed, at the next try")
@@ -227,7 +228,7 @@ def a_login_that_would_fail_after_a_move_is_told_before_it(stage: Stage) -> None
 def a_restore_to_an_earlier_time_is_not_undone_by_a_failover(stage: Stage) -> None:
     """By the runbook. With so generous a limit, the standby that holds the mistake would count as ready for an hour."""
     lab, node, primary = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-a")
-    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace("max_lag_seconds: 10", "max_lag_seconds: 3600"), encoding="utf-8")
+    edit(lab.services_file, "max_lag_seconds: 10", "max_lag_seconds: 3600")
     node.ctl_text("apply", "-f", str(lab.services_file))
     backup, old = primary.directory / "backup", primary.directory / "old"
     lab.processes.run([str(BIN / "pg_basebackup"), "-d", primary.conninfo(USER, "postgres", local=True), "-D", str(backup), "-c", "fast", "-N"], user=USER)
@@ -269,6 +270,6 @@ def a_limit_that_was_lowered_a_moment_ago_stops_a_sync_switchover(stage: Stage) 
 @scenario(suite="on-call", restarts=True, rejoins=True)
 def a_new_host_that_rejoin_does_not_list_is_told(stage: Stage) -> None:
     lab = stage.lab
-    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace(f"host: {lab.b.address}", "host: 127.0.0.1"), encoding="utf-8")
+    edit(lab.services_file, f"host: {lab.b.address}", "host: 127.0.0.1")
     lab.node("site-c").ctl_text("apply", "-f", str(lab.services_file), "--force=address")
     lab.until(lambda: "could not follow 127.0.0.1: add that host" in lab.node("site-a").ctl_text("status"), 30, "a warning")

@@ -7,6 +7,7 @@ import signal
 import time
 from pathlib import Path
 
+from lab.files import append, edit
 from lab.postgres import BIN, USER, PostgresSite
 from tests.e2e.scenario import Stage, scenario
 
@@ -40,7 +41,7 @@ def a_server_outlives_the_coordinator_that_is_still_starting_it(stage: Stage) ->
     lab, node, server = stage.lab, stage.lab.node("site-a"), stage.lab.server("site-a")
     node.kill()
     lingering = f'"/bin/sh", "-c", "$@ && sleep 600", "-", "{BIN}/pg_ctl"'
-    node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace(f'"{BIN}/pg_ctl"', lingering), encoding="utf-8")
+    edit(node.config_file, f'"{BIN}/pg_ctl"', lingering)
     node.start()
     kill_postmaster(server)
     lab.until(lambda: lab.try_write("site-a"), 60, "a write at the server that was started again")
@@ -138,8 +139,7 @@ def a_primary_starts_when_its_settings_are_mended(stage: Stage) -> None:
 def a_server_that_lost_its_guard_takes_no_writes(stage: Stage) -> None:
     """A tool has rewritten the configuration without lease_guard. Then a person starts the old primary, which must not take writes beside the new one."""
     server = stage.lab.server("site-a")
-    with open(server.data_dir / "lab.conf", "a", encoding="utf-8") as config:
-        config.write("shared_preload_libraries = ''\n")
+    append(server.data_dir / "lab.conf", "shared_preload_libraries = ''\n")
     kill_postmaster(server)
     stage.lab.node("site-a").await_log("its settings do not load lease_guard")
     stage.moved()

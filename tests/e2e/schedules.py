@@ -4,6 +4,7 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
+from lab.files import edit
 from tests.e2e.drills import PATIENCE_S, await_phase
 from tests.e2e.scenario import Stage, scenario
 
@@ -23,7 +24,7 @@ def restart_with_clocks_to_set(stage: Stage) -> None:
         node.kill()
     for node in lab.nodes:
         program = f'programs:\n  - {{ name: can-start, run: [ /usr/bin/test, "!", -e, "{lab.sites[node.site].directory}/broken" ] }}\n'
-        node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace("programs:\n", program), encoding="utf-8")
+        edit(node.config_file, "programs:\n", program)
         node.start(env)
     lab.await_ready(PATIENCE_S)
 

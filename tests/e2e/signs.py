@@ -6,6 +6,7 @@ import shutil
 import socket
 import time
 
+from lab.files import edit
 from lab.network import POSTGRES_PORT
 from lab.postgres import USER
 from tests.e2e.scenario import Stage, scenario
@@ -102,7 +103,7 @@ def a_password_file_that_the_next_start_could_not_use_is_told(stage: Stage) -> N
     witness, hba = lab.node("site-c"), server.data_dir / "pg_hba.conf"
     lab.until(lambda: witness.ctl("resume", "app"), 60, "the end of the pause")
     lab.await_ready()
-    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace(f"port: {POSTGRES_PORT}", f"port: {POSTGRES_PORT}, password: probe", 1), encoding="utf-8")
+    edit(lab.services_file, f"port: {POSTGRES_PORT}", f"port: {POSTGRES_PORT}, password: probe", 1)
     before = server.execute("SELECT now()")[0][0]
     witness.ctl_text("apply", "-f", str(lab.services_file))
     server.execute("ALTER ROLE coord PASSWORD 'first'")

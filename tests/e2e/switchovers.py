@@ -6,6 +6,7 @@ import signal
 import time
 
 from lab.coord import CtlError
+from lab.files import edit
 from lab.postgres import BIN, USER
 from lab.processes import send
 from tests.e2e.rejoins import await_whole
@@ -101,7 +102,7 @@ def writes_go_on_while_the_target_of_a_switchover_has_a_backlog(stage: Stage) ->
 def a_promotion_that_waits_for_the_replay_shows_how_much_is_left(stage: Stage) -> None:
     """A person skips catch_up. A switchover does not sever its target, so the backlog is met past the point of no return."""
     lab, node = stage.lab, stage.lab.node("site-c")
-    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace("max_lag_seconds: 10", "max_lag_seconds: 600"), encoding="utf-8")
+    edit(lab.services_file, "max_lag_seconds: 10", "max_lag_seconds: 600")
     node.ctl_text("apply", "-f", str(lab.services_file))
     replayer = lab.server("site-b").execute("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")[0][0]
     send(signal.SIGSTOP, [replayer])
@@ -260,7 +261,7 @@ def a_planned_move_waits_while_the_application_could_not_follow(stage: Stage) ->
     stage.moved(PATIENCE_S)
     stage.counts(lost=0)
     await_whole(stage, "site-a")
-    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace("example.test", "unknown.test"), encoding="utf-8")
+    edit(lab.services_file, "example.test", "unknown.test")
     with lab.services_file.open("a", encoding="utf-8") as file:
         for name, then in (("first", "retry"), ("optional", "continue"), ("last", "retry")):
             file.write(f"      - {{ step: {name}, action: run, on_failure: {then}, with: {{ program: unlisted }} }}\n")

@@ -5,6 +5,7 @@ import os
 import shutil
 import signal
 
+from lab.files import edit
 from tests.e2e.outages import await_message, chat_of
 from tests.e2e.scenario import Skipped, Stage, scenario
 from tests.e2e.wrong_servers import QUIET, await_obstacle, copy_of, refuses
@@ -121,7 +122,7 @@ def two_standbys_that_stream_and_confirm_nothing_are_an_outage(stage: Stage) -> 
 @scenario()
 def a_partner_that_cannot_replay_what_it_has_confirmed_is_not_promoted(stage: Stage) -> None:
     lab, primary, partner = stage.lab, stage.lab.server("site-a"), stage.lab.server("site-b")
-    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace("max_lag_seconds: 10", "max_lag_seconds: 600"), encoding="utf-8")
+    edit(lab.services_file, "max_lag_seconds: 10", "max_lag_seconds: 600")
     lab.replicate("sync_degradable")
     replayer = partner.execute("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")[0][0]
     os.kill(replayer, signal.SIGSTOP)

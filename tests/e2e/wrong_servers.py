@@ -7,6 +7,7 @@ import subprocess
 import time
 from pathlib import Path
 
+from lab.files import edit
 from lab.postgres import BIN, PORT, USER, PostgresSite
 from tests.e2e.rejoins import await_whole
 from tests.e2e.scenario import Stage, scenario
@@ -160,7 +161,7 @@ def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) ->
 def a_node_whose_file_names_another_site_still_checks_its_server(stage: Stage) -> None:
     node = stage.lab.node("site-b")
     node.kill()
-    node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace("site: site-b", "site: paris"), encoding="utf-8")
+    edit(node.config_file, "site: site-b", "site: paris")
     node.start()
     stage.lab.server("site-a").execute("REVOKE EXECUTE ON FUNCTION pg_promote FROM coord_local", "coord")
     await_obstacle(stage, "site-b", "coordd lacks a right that a promotion needs")
@@ -225,7 +226,7 @@ def a_wrong_bin_dir_is_told_before_it_is_needed(stage: Stage) -> None:
     node = stage.lab.node("site-b")
     program = stage.lab.make_directory("old") / "postgres"
     node.kill()
-    node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace(f"bin_dir: {BIN}", f"bin_dir: {program.parent}"), encoding="utf-8")
+    edit(node.config_file, f"bin_dir: {BIN}", f"bin_dir: {program.parent}")
     stage.lab.server("site-b").stop()
     node.start()
     stage.lab.until(lambda: "there is no postgres in its bin_dir" in stage.lab.node("site-c").ctl_text("status"), 30, "status names the key")
@@ -244,7 +245,7 @@ def a_standby_that_has_branched_off_is_not_ready(stage: Stage) -> None:
     """Somebody has promoted it by hand and made it a standby again: its timeline is not in the primary's history."""
     standby, c = stage.lab.server("site-b"), stage.lab.node("site-c")
     file = stage.lab.services_file
-    file.write_text(file.read_text(encoding="utf-8").replace("max_lag_seconds: 10", "max_lag_seconds: 600"), encoding="utf-8")  # so that lag is not what refuses the standby
+    edit(file, "max_lag_seconds: 10", "max_lag_seconds: 600")  # so that lag is not what refuses the standby
     c.ctl_text("apply", "-f", str(file))
     standby.execute("SELECT pg_promote()")
     standby.stop()

@@ -13,6 +13,7 @@ from pathlib import Path
 from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+from lab.files import edit
 from tests.integration.fake_kubernetes import TOKEN  # noqa: E402
 from tests.integration.real_kubernetes import PROGRAMS, cluster  # noqa: E402
 
@@ -139,7 +140,7 @@ class Kubernetes(unittest.TestCase):
         self.assertIsNone(self.cluster.get(*API))
         self.assertFalse(self.do(apply="overlays/nowhere")[0])
         config = self.host / "config"
-        config.write_text(config.read_text(encoding="utf-8").replace(TOKEN, "another"), encoding="utf-8")
+        edit(config, TOKEN, "another")
         self.assertFalse(self.do(workloads=["deployment/api"])[0])
         config.unlink()
         self.assertIn("config: no such file", self.do(workloads=["deployment/api"])[1])
@@ -205,7 +206,7 @@ class Kubernetes(unittest.TestCase):
         self.assertIn("/kubectl: exit code 1: ", said)
         self.assertIn("/overlays/nowhere", said)
         config = self.host / "config"
-        config.write_text(config.read_text(encoding="utf-8").replace(TOKEN, "another"), encoding="utf-8")
+        edit(config, TOKEN, "another")
         done, said = self.do(apply="overlays/production")
         self.assertFalse(done)
         self.assertRegex(said, "(?i)unauthorized|logged in|credentials")
