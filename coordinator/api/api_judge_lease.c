@@ -40,10 +40,11 @@ static void judge_doubt(const struct state *s, const struct service *svc, enum o
         api_say(out, API_WARNING, "no automatic failover from %s is possible: %s", primary, obstacle_why(obstacle));
     else
         api_say(out, API_CRITICAL, "primary %s gets no lease: %s", primary, obstacle_why(obstacle));
-    api_way_out(out,
-                "compare the names under local: at %s with host and port in the services file; correct the wrong one, "
-                "then restart coordd or coordctl apply",
-                primary);
+    api_way_out(
+        out,
+        "compare the entries under local: at %s with host and port in the services file; correct the wrong one, "
+        "then restart coordd or coordctl apply",
+        primary);
 }
 
 /* The advice for a standby, to remove the target, would replay past it. And every other site holds what the restore is meant to undo. */

@@ -252,6 +252,8 @@ static void obstacle_changed(struct state *s, const struct command_opinion *in, 
     if ((now == OBSTACLE_OPEN || now == OBSTACLE_GLASS_FILE) && in->node == svc->lease.holder &&
         in->site == svc->lease.site && svc->lease.enforcement.enforcing)
         fsm_glass_broken(s, svc);
+    if (in->node != svc->views[in->site].executor)
+        return; /* the event would name the site, whose server is another */
     if (now == OBSTACLE_UNKNOWN || (now == OBSTACLE_NONE && before == OBSTACLE_UNKNOWN))
         return;
     if (now == OBSTACLE_NONE)

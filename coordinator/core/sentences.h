@@ -299,8 +299,8 @@
     X(OBSTACLE_DISK_FULL, "disk_full", "make room on the disks of PostgreSQL's data directory and pg_wal", "there is no room for the files that a promotion writes") \
     X(OBSTACLE_VOLUME, "volume_fails", "repair that mount", "the volume of a tablespace hangs or fails") \
     X(OBSTACLE_CONNINFO, "other_server", "correct host and port of conninfo under local:", "conninfo leads to another server than the one in data_dir") \
-    X(OBSTACLE_OTHER_SERVICE, "other_service", "correct the names under local:, or host and port in the services file,", "its server may be another service's, since a different one answers at this service's address") \
-    X(OBSTACLE_UNCONFIRMED, "unconfirmed", "check the entry under local: and the address and login in the services file, and start PostgreSQL if it is stopped,", "its server may be another service's, and has not yet answered at this service's address")
+    X(OBSTACLE_OTHER_SERVICE, "other_service", "correct the names under local:, or host and port in the services file,", "its server may be another service's or a copy, since a different one answers at this service's address") \
+    X(OBSTACLE_UNCONFIRMED, "unconfirmed", "check the entry under local: and the address and login in the services file, and start PostgreSQL if it is stopped,", "its server may be another service's or a copy, and has not yet answered at this service's address")
 
 /* clang-format on */
 

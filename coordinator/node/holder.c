@@ -263,14 +263,25 @@ static bool is_shared(const struct holder *h, const struct state *s, service_id 
     return false;
 }
 
-/* The node's file may list another service's server under this name, and a shared system identifier would not show that. Then the service's address decides.
+/* The site's primary may be another server than this one: it was last found beside another node, or it answers at the address. A pause may have left it open, and
+ * a lease for this server would say nothing about it. */
+static bool may_be_a_copy(const struct holder *h, const struct service *svc, const struct identity *id, site_id site)
+{
+    node_id found_at = svc->views[site].beside_server;
+
+    return svc->primary == site && id->instance != 0 &&
+           ((found_at != 0 && found_at != h->self) || (id->match == IDENTITY_OTHER && id->primary_at_address));
+}
+
+/* The node's file may list a copy or another service's server under this name, and the system identifier would not show that. Then the service's address decides.
  * The directory of the last lease needs no probe, so that a primary is opened at once after a restart. */
 static enum obstacle doubt(const struct holder *h, const struct state *s, service_id service, site_id site)
 {
     const struct identity *id = &h->services[service].identity;
     const struct lease *lease = &s->services[service].lease;
 
-    if (id->match == IDENTITY_SAME || !is_shared(h, s, service, site))
+    if (id->match == IDENTITY_SAME ||
+        !(is_shared(h, s, service, site) || may_be_a_copy(h, &s->services[service], id, site)))
         return OBSTACLE_NONE;
     if (id->match == IDENTITY_OTHER)
         return OBSTACLE_OTHER_SERVICE;
@@ -279,9 +290,9 @@ static enum obstacle doubt(const struct holder *h, const struct state *s, servic
                : OBSTACLE_UNCONFIRMED;
 }
 
-void holder_on_probe(struct holder *h, service_id service, instance_id instance)
+void holder_on_probe(struct holder *h, service_id service, instance_id instance, bool is_primary)
 {
-    identity_on_probe(&h->services[service].identity, instance);
+    identity_on_probe(&h->services[service].identity, instance, is_primary);
 }
 
 /* A server that has not answered in this directory is taken to hold the service's database: coord-rejoin refuses any other by itself. */

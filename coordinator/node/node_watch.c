@@ -27,12 +27,12 @@ struct node_look node_look_of(const struct node *n, const struct sight *sight, u
                                .config_version = config_version };
 }
 
-/* This node is the executor and has the site's server, and the log does not know the latter yet. */
-static bool has_found_server(const struct node *n, service_id service, site_id site)
+/* This node is the executor and has the site's server, and the log does not know the latter yet. While the probes fail, their last answer may be from a former address. */
+static bool has_found_server(const struct node *n, service_id service, site_id site, const struct node_look *look)
 {
     const struct site_view *view = &n->state->services[service].views[site];
 
-    return view->executor == n->config.self && view->beside_server != n->config.self &&
+    return look->read && view->executor == n->config.self && view->beside_server != n->config.self &&
            identity_is_at_address(&n->holder.services[service].identity);
 }
 
@@ -43,8 +43,9 @@ static void submit_opinion(struct node *n, service_id service, site_id site, con
     struct command c;
 
     command_clear(&c, COMMAND_OPINION);
-    c.opinion = (struct command_opinion){ n->config.self, look->config_version, service,
-                                          site,           look->opinion,        has_found_server(n, service, site) };
+    c.opinion =
+        (struct command_opinion){ n->config.self, look->config_version, service,
+                                  site,           look->opinion,        has_found_server(n, service, site, look) };
     node_submit_unheeded(n, &c, REPORT_DEADLINE_MS, &n->services[service].reporting[site]);
 }
 
@@ -126,7 +127,7 @@ void node_look_changed(struct node *n, service_id service, site_id site)
     /* The last obstacle stands until the guard is asked again. NO_SOCKET does not: it would keep this node from being the executor, and only that one asks. */
     if (now.opinion.obstacle == OBSTACLE_UNKNOWN && view->opinions[slot].obstacle != OBSTACLE_NO_SOCKET)
         now.opinion.obstacle = view->opinions[slot].obstacle;
-    if (view_lacks(view, (unsigned)slot, &now.opinion, now.config_version) || has_found_server(n, service, site))
+    if (view_lacks(view, (unsigned)slot, &now.opinion, now.config_version) || has_found_server(n, service, site, &now))
         submit_opinion(n, service, site, &now);
 }
 
@@ -141,10 +142,10 @@ static void report_opinions(struct node *n)
     }
 }
 
-void node_saw_server(struct node *n, service_id service, site_id site, instance_id instance)
+void node_saw_server(struct node *n, service_id service, site_id site, const struct postgres_view *view)
 {
     if (site == node_site(n))
-        holder_on_probe(&n->holder, service, instance);
+        holder_on_probe(&n->holder, service, view->instance, !view->in_recovery);
 }
 
 static void on_sighted(void *ctx, enum status status, const struct outcome *outcome)

@@ -1,14 +1,17 @@
 """The main steps of docs/changes.md, with one service and no site loss in between."""
 from __future__ import annotations
 
+import contextlib
 import re
 import subprocess
 
 from lab.files import append, edit
 from lab.nameserver import KEY_NAME, SERVICE_NAME, ZONE
+from lab.postgres import BIN, USER
+from lab.processes import LabError
 from tests.e2e.scenario import Stage, scenario
 from tests.e2e.three_databases import THREE
-from tests.e2e.wrong_servers import QUIET
+from tests.e2e.wrong_servers import PORT, QUIET, copy_of, restart_with, shop_entry
 
 
 @scenario(suite="on-call", timing=QUIET, **THREE)  # the burst of WAL may stall a slow machine
@@ -75,3 +78,41 @@ def an_old_entry_at_the_sites_first_node_does_not_displace_the_second(stage: Sta
     await_executor("b1", False)
     new.start()
     await_executor("b2", True)
+
+
+def start_copy(stage: Stage) -> str:
+    """A restored backup of the primary runs on the next port. Returns the lines of a node's file that list it as the service's server."""
+    lab, server = stage.lab, stage.lab.server("site-a")
+    copy = copy_of(server, "copy")
+    append(copy / "lab.conf", f"port = {PORT + 1}\nlease_guard.socket = '{server.run_dir}/shop.sock'\n")
+    lab.processes.start("copy", [str(BIN / "postgres"), "-D", str(copy)], lab.work / "log/copy.log", user=USER)
+    return "local:\n" + shop_entry(server, copy, "app")
+
+
+@scenario(suite="on-call", nodes=("a1", "a2", "b1", "c1", "c2"), timing=QUIET)
+def a_copy_at_the_sites_second_node_gets_no_lease_in_a_pause(stage: Stage) -> None:
+    """The real primary would stay open after the pause, and after a failover."""
+    lab, first, second, witness = stage.lab, stage.lab.node("a1"), stage.lab.node("a2"), stage.lab.node("c1")
+    append(second.config_file, start_copy(stage))
+    witness.ctl_text("pause")
+    second.kill()
+    second.start()
+    first.kill()
+    lab.until(lambda: "a different one answers" in witness.ctl_text("events"), 60, "an alarm about the copy")
+    first.start()
+    lab.until(lambda: {"holder": "a1", "state": "live"}.items() <= witness.service()["lease"].items(), 60, "the lease at the first node again")
+
+
+@scenario(suite="on-call", timing=QUIET)
+def a_lease_for_a_copy_beside_the_open_primary_allows_no_move(stage: Stage) -> None:
+    lab, witness = stage.lab, stage.lab.node("site-c")
+    entry = start_copy(stage)
+    witness.ctl_text("pause")
+    restart_with(stage, re.sub(r"local:\n(  .*\n)+", entry, lab.node("site-a").config_text()))
+    lab.until(lambda: "a different one answers" in witness.ctl_text("events"), 60, "an alarm about the copy")
+    with contextlib.suppress(LabError):  # its exit code says that the lease is not enforced again
+        witness.ctl_text("resume")
+    lab.until(lambda: not (now := witness.service())["paused"] and "or a copy" in now["summary"], 30, "status names the copy")
+    stage.expect(witness.service()["lease"]["enforcement"] == "none", "the end of this lease will prove nothing")
+    stage.ctl_refused("site-c", "switchover", "site-b")
+    stage.expect(lab.try_write("site-a") and not lab.try_write("site-b"), "site-a alone takes writes")

@@ -231,7 +231,7 @@ TEST_ON(no_promotion_is_advised_while_the_primary_may_be_another_services, struc
     assert_says(judge(k)->summary, "no automatic failover from site-a is possible: its server may be another");
     assert_accepted(core_expire(k), k);
     assert_says(judge(k)->summary, "primary site-a gets no lease: its server may be another");
-    assert_says(judge(k)->way_out, "compare the names under local: at site-a");
+    assert_says(judge(k)->way_out, "compare the entries under local: at site-a");
 }
 
 TEST_ON(a_primary_whose_lease_has_ended_writes_nothing, struct core *k)

@@ -138,3 +138,15 @@ TEST_ON(the_node_that_last_had_the_server_gets_its_place_back_after_a_reboot, st
     assert_accepted(core_heard(k, 15, true), k);
     assert_named(k, 15);
 }
+
+TEST_ON(only_the_executor_raises_an_alarm_about_the_sites_server, struct core *k)
+{
+    uint64_t before;
+
+    move_server(k);
+    before = k->state.events.last_number;
+    report(k, NODE_B, OBSTACLE_OTHER_SERVICE);
+    assert_int_equal(k->state.events.last_number, before);
+    report(k, 15, OBSTACLE_OTHER_SERVICE);
+    assert_int_equal(k->state.events.last_number, before + 1);
+}

@@ -16,7 +16,7 @@ static void exchange_names(struct core *k)
 
 static enum obstacle probed(struct core *k, instance_id instance)
 {
-    holder_on_probe(&holder, APP, instance);
+    holder_on_probe(&holder, APP, instance, true);
     return holder_answered(k, &guard);
 }
 
@@ -132,4 +132,33 @@ TEST_ON(a_bypass_ends_though_the_names_were_exchanged_in_the_pause, struct core 
     assert_int_equal(holder_answered(k, &guard), OBSTACLE_UNCONFIRMED);
     assert_int_equal(holder_count(BYPASSED), 1);
     assert_false(holder_last(BYPASSED)->on);
+}
+
+TEST_ON(a_lease_proves_nothing_while_another_primary_answers_at_the_address, struct core *k)
+{
+    core_app(k)->mark = (struct mark){ .system = 8, .timeline = 1, .lsn = 1 };
+    guard.holding = (struct holding){ .system = 8, .timeline = 1, .lsn = 1 };
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_NONE);
+    holder_on_probe(&holder, APP, INSTANCE + 1, false); /* a standby takes no writes */
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_NONE);
+    assert_int_equal(probed(k, INSTANCE + 1), OBSTACLE_OTHER_SERVICE);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_OTHER_SERVICE); /* also when the probes get no answer */
+    assert_false(holder_last(SUBMITTED)->renew.enforcement.enforcing);
+    assert_int_equal(probed(k, INSTANCE), OBSTACLE_NONE);
+    assert_true(holder_last(SUBMITTED)->renew.enforcement.enforcing);
+}
+
+TEST_ON(a_second_node_opens_its_server_only_once_that_answers_at_the_address, struct core *k)
+{
+    core_app(k)->mark = (struct mark){ .system = 8, .timeline = 1, .lsn = 1 };
+    guard.holding = (struct holding){ .system = 8, .timeline = 1, .lsn = 1 };
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    core_app(k)->views[A].beside_server = 15;
+    guard.instance = INSTANCE + 1;
+    guard.directory = 2;
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_UNCONFIRMED);
+    assert_int_equal(effect_count, holder_count(ASKED));
+    assert_int_equal(probed(k, guard.instance), OBSTACLE_NONE);
+    holder_hears_the_log(k);
+    assert_int_equal(holder_count(BYPASSED), 1);
 }
