@@ -23,7 +23,7 @@ local:
     data_dir: /var/lib/postgresql/15/main
     bin_dir: /usr/lib/postgresql/15/bin
     conninfo: "host=/run/postgresql port=5432 user=coord_local dbname=coord"
-    guard_socket: /run/postgresql/lease_guard.sock
+    guard_socket: /run/postgresql/lease_guard.5432.sock
     start: start-postgres      # this program starts PostgreSQL after a crash, an OOM kill or a reboot
     rejoin: "host=10.1.0.5 user=replicator passfile=/var/lib/postgresql/.pgpass"     # after a move, this server streams from the other one with this login
 

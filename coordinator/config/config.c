@@ -67,7 +67,7 @@ static const struct field local_fields[] = {
               "from its "
               "home or by a variable."),
     FIELD(local_server, guard_socket, "guard_socket", TEXT, .shape = &shape_path,
-          .example = "/run/postgresql/lease_guard.sock",
+          .example = "/run/postgresql/lease_guard.5432.sock",
           .help = "The socket on which lease_guard listens inside this server. Without this key there is no automatic "
                   "proof that a lost primary has stopped."),
     FIELD(local_server, start, "start", TEXT, .shape = &shape_name, .example = "start-postgres",

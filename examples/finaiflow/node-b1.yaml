@@ -16,7 +16,7 @@ local:
     data_dir: /var/lib/postgresql/15/main
     bin_dir: /usr/lib/postgresql/15/bin
     conninfo: "host=/run/postgresql port=5432 user=coord_local dbname=coord"
-    guard_socket: /run/postgresql/lease_guard.sock
+    guard_socket: /run/postgresql/lease_guard.5432.sock
     start: start-postgres
     rejoin: "host=10.1.0.5 user=replicator passfile=/var/lib/postgresql/.pgpass"
     drill_dir: /var/lib/postgresql/drill-app

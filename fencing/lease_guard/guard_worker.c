@@ -47,6 +47,7 @@ struct worker {
 };
 
 char *guard_socket_path = NULL;
+static char socket_path[MAXPGPATH]; /* the same, with the port filled in */
 static volatile sig_atomic_t stop_requested = 0;
 
 PGDLLEXPORT void guard_worker_main(Datum arg);
@@ -61,6 +62,18 @@ static bool is_directly_in_data_directory(const char *path)
     canonicalize_path(parent);
     get_parent_directory(parent);
     return parent[0] == '\0' || strcmp(parent, ".") == 0 || strcmp(parent, DataDir) == 0;
+}
+
+/* A copy on the same host has the same settings but for its port. With the same path it would take the socket over during a restart of the original. */
+static void fill_in_port(void)
+{
+    const char *mark = strstr(guard_socket_path, "{port}");
+
+    if (mark == NULL)
+        strlcpy(socket_path, guard_socket_path, sizeof socket_path);
+    else
+        snprintf(socket_path, sizeof socket_path, "%.*s%d%s", (int)(mark - guard_socket_path), guard_socket_path,
+                 PostPortNumber, mark + strlen("{port}"));
 }
 
 static void check_socket_path(const char *path)
@@ -83,7 +96,7 @@ static struct sockaddr_un socket_address(void)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
 
-    strlcpy(address.sun_path, guard_socket_path, sizeof address.sun_path); /* its length was checked at the start */
+    strlcpy(address.sun_path, socket_path, sizeof address.sun_path); /* its length was checked at the start */
     return address;
 }
 
@@ -109,7 +122,7 @@ static void remove_stale_socket(const struct sockaddr_un *address)
     connected = connect(fd, (const struct sockaddr *)address, sizeof *address);
     if (connected == 0 || errno == EAGAIN)
         ereport(FATAL, (errmsg("lease_guard: another server answers at \"%s\"", address->sun_path),
-                        errhint("Give each server its own \"lease_guard.socket\".")));
+                        errhint("Give each server its own \"lease_guard.socket\", for example with {port} in it.")));
     close(fd);
     if (unlink(address->sun_path) != 0)
         ereport(FATAL, (errcode_for_file_access(), errmsg("lease_guard: cannot remove \"%s\": %m", address->sun_path)));
@@ -119,7 +132,7 @@ static void remove_socket(int code, Datum arg)
 {
     (void)code;
     (void)arg;
-    unlink(guard_socket_path);
+    unlink(socket_path);
 }
 
 /* -1 after a report at `level`. */
@@ -148,7 +161,7 @@ static void restore_socket_file(struct worker *w)
     struct stat st;
     int fd;
 
-    if (lstat(guard_socket_path, &st) == 0 || errno != ENOENT)
+    if (lstat(socket_path, &st) == 0 || errno != ENOENT)
         return;
     fd = listen_begin(guard_status_read().in_recovery ? FATAL : w->file_lost ? DEBUG1 : WARNING);
     w->file_lost = fd < 0;
@@ -333,7 +346,8 @@ void guard_worker_register(void)
         .bgw_function_name = "guard_worker_main",
     };
 
-    check_socket_path(guard_socket_path);
+    fill_in_port();
+    check_socket_path(socket_path);
     set_library_name(&worker);
     RegisterBackgroundWorker(&worker);
 }

@@ -157,8 +157,9 @@ static void define_settings(void)
                                NULL, &unused[4], "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL, NULL, NULL,
                                show_held);
     DefineCustomStringVariable("lease_guard.socket", "Local socket on which leases are taken.",
-                               "Relative paths start at the data directory.", &guard_socket_path,
-                               "pg_stat_tmp/lease_guard.sock", PGC_POSTMASTER, GUC_SUPERUSER_ONLY, NULL, NULL, NULL);
+                               "Relative paths start at the data directory. {port} is the server's port.",
+                               &guard_socket_path, "pg_stat_tmp/lease_guard.sock", PGC_POSTMASTER, GUC_SUPERUSER_ONLY,
+                               NULL, NULL, NULL);
     DefineCustomStringVariable("lease_guard.admin_roles",
                                "Roles that may log in while another server is the primary of the service.", NULL,
                                &guard_admin_roles, "postgres, coord, coord_local", PGC_SIGHUP, GUC_LIST_INPUT,

@@ -124,6 +124,12 @@ class SetupTest(unittest.TestCase):
         self.assertEqual(self.code_of(second, "CREATE TABLE t (i int)"), CLOSED)
         self.assertEqual(fields(first.ask("now"))["instance"], instance)
 
+    def test_the_path_of_the_socket_may_hold_the_port(self):
+        server = self.server({"lease_guard.socket": "'pg_stat_tmp/guard.{port}.sock'"})
+        server.guard_path = f"{server.data}/pg_stat_tmp/guard.{server.sql('SHOW port')[0][0]}.sock"
+        server.must_open()
+        self.assertIsNone(self.code_of(server, "CREATE TABLE t (i int)"))
+
     def test_single_user_mode_is_refused_too(self):
         server = self.server(start=False)
         done = run("postgres", "--single", "-D", server.data, "postgres", check=False, stdin="CREATE TABLE t (i int)\n")
