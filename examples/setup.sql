@@ -36,7 +36,7 @@ BEGIN;
 REVOKE ALL ON DATABASE coord FROM PUBLIC;
 GRANT CONNECT ON DATABASE coord TO coord;
 ALTER DATABASE coord CONNECTION LIMIT -1;
-GRANT EXECUTE ON FUNCTION pg_promote(boolean, integer), pg_reload_conf(), pg_show_all_file_settings() TO coord_local;
+GRANT EXECUTE ON FUNCTION pg_promote(boolean, integer), pg_reload_conf(), pg_show_all_file_settings(), pg_hba_file_rules() TO coord_local;
 
 -- From PostgreSQL 17 on: a limit that is meant for clients would cancel coord's checkpoints.
 SELECT 'ALTER DATABASE coord SET transaction_timeout = 0' FROM pg_settings WHERE name = 'transaction_timeout' \gexec

@@ -582,6 +582,13 @@ check_delay() {
     is_standby || [ "${delay_ms:-0}" -lt 10000 ] || fail "as a standby it would lag by $((delay_ms / 1000)) s: reset its recovery_min_apply_delay"
 }
 
+# A reload passes over a pg_hba.conf with a bad line, but a start does not. A line that has both a type and an error only never matches.
+check_hba() {
+    local line
+    line=$(PGCONNECT_TIMEOUT=2 at_standby 'SELECT min(line_number) FROM pg_hba_file_rules() WHERE type IS NULL')
+    [ -z "$line" ] || fail "it would not start again: correct line $line of its pg_hba.conf (see pg_hba_file_rules)"
+}
+
 # A standby does not start with a lower limit than its primary runs with. A value on the command line is known only to the start program.
 check_limits() {
     local limits name theirs own
@@ -726,7 +733,7 @@ await_streaming() {
         sleep 0.5
     done
     check_limits
-    fail "the server has ended again: its own log has the reason"
+    fail "the server has ended again: its own log has the reason, or the journal of its unit"
 }
 
 # The start program may give up waiting while the server still replays.
@@ -792,7 +799,7 @@ start_on_own_timeline() {
 is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.signal")" != "$seal_time" ]; }
 
 check_version
-[ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; check_limits; check_delay; exit; }
+[ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; check_limits; check_delay; check_hba; exit; }
 forget_needless_address
 ask_primary
 mkdir -p "$begun"

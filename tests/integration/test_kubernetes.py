@@ -13,7 +13,7 @@ from pathlib import Path
 from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
-from lab.files import edit
+from lab.files import edit  # noqa: E402
 from tests.integration.fake_kubernetes import TOKEN  # noqa: E402
 from tests.integration.real_kubernetes import PROGRAMS, cluster  # noqa: E402
 

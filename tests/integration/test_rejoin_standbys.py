@@ -1,5 +1,6 @@
 """coord-rejoin at a standby that does not follow the new primary by itself."""
 import unittest
+from pathlib import Path
 
 from test_lease_guard_support import run_as_account, wait_until
 from test_rejoin import Pair
@@ -66,6 +67,13 @@ class StandbysTest(Pair):
         self.assertIn("remove recovery_target_timeline", self.trial())
         self.old.configure({"recovery_target_time": "'2023-01-01 00:00:00+00'"})  # hidden until then
         self.assertIn("remove recovery_target_time from", self.trial())
+
+    def test_a_trial_finds_a_line_in_pg_hba_conf_that_prevents_a_start(self):
+        hba = Path(self.old.data, "pg_hba.conf")
+        hba.write_bytes(hba.read_bytes() + b"hostssl all app 10.9.0.1/32 trust\n")  # without ssl it never matches, which does no harm
+        self.assertEqual(self.trial(), "")
+        hba.write_bytes(hba.read_bytes() + b"host all app 10.9.0.1 trust\n")
+        self.assertIn(f"correct line {len(hba.read_bytes().splitlines())} of its pg_hba.conf", self.trial())
 
     def test_an_old_primary_whose_delay_keeps_it_from_streaming(self):
         self.part()
