@@ -67,10 +67,25 @@ static void not_started(struct starter *s, const char *why, const char *fix)
               s->config.data_dir, why, fix);
 }
 
+/* Debian's unit reports success whatever has become of the server. */
+static void on_looked_after_start(void *ctx, const struct data_dir_state *state, const struct error *err)
+{
+    struct starter *s = ctx;
+
+    s->look = NULL;
+    if (err == NULL && state->life != DATA_DIR_RUNNING) {
+        not_started(s, "the start program has ended without an error, but no server runs in data_dir",
+                    "see PostgreSQL's log and the journal of its unit, and whether the program names this server");
+        return;
+    }
+    s->said[0] = '\0';
+    log_event(LOG_LEVEL_INFO, "server_started", "service=%s ms=%" PRId64, s->config.service,
+              (clock_now_us() - s->t0_us) / 1000);
+}
+
 static void on_started(void *ctx, const struct error *err)
 {
     struct starter *s = ctx;
-    int64_t ms = (clock_now_us() - s->t0_us) / 1000;
 
     s->program = NULL;
     if (ends(s))
@@ -79,8 +94,8 @@ static void on_started(void *ctx, const struct error *err)
         not_started(s, err->text, "PostgreSQL's own log has the reason; coordd tries again");
         return;
     }
-    s->said[0] = '\0';
-    log_event(LOG_LEVEL_INFO, "server_started", "service=%s ms=%" PRId64, s->config.service, ms);
+    s->look = data_dir_job_begin(s->config.loop, &(struct data_dir_order){ .action = DATA_DIR_INSPECT },
+                                 s->config.data_dir, on_looked_after_start, s);
     s->config.started(s->config.ctx);
 }
 
@@ -95,7 +110,9 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
     if (ends(s))
         return;
     if (err != NULL) {
-        not_started(s, err->text, "mend what PostgreSQL says of its settings; coordd tries again");
+        not_started(s, err->text,
+                    "mend what PostgreSQL says of its settings; coordd tries again. If they are not in data_dir and it "
+                    "has no postmaster.opts, start it once by hand");
         return;
     }
     if (!preloaded) {

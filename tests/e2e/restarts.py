@@ -50,6 +50,17 @@ def a_server_outlives_the_coordinator_that_is_still_starting_it(stage: Stage) ->
     stage.expect(server.execute("SELECT pg_postmaster_start_time()") == started, "the server runs on")
 
 
+@scenario(profile="region", restarts=True, suite="on-call")
+def a_start_program_that_starts_nothing_is_not_believed(stage: Stage) -> None:
+    node = stage.lab.node("site-a")
+    node.kill()
+    edit(node.config_file, f'"{BIN}/pg_ctl"', '"/bin/true"')
+    node.start()
+    kill_postmaster(stage.lab.server("site-a"))
+    node.await_log("no server runs in data_dir", 0, 60)
+    stage.expect("event=server_started" not in node.log.read_text(encoding="utf-8"), "the log claims no start")
+
+
 @scenario(profile="region", restarts=True, timing={"local_grace": "120s"}, suite="on-call")
 def a_server_is_not_started_without_the_volume_of_a_tablespace(stage: Stage) -> None:
     """Its recovery would write into the empty mount point, and the volume would hide those writes later."""
