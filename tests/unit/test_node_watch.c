@@ -8,14 +8,14 @@
 
 AROUND_EACH_TEST(core_setup, core_teardown);
 
-static bool unmeasured, catching_up;
+static bool answered, unmeasured, catching_up;
 static enum identity_match match;
 
 static bool look(void *ctx, service_id service, site_id site, struct node_look *out)
 {
     (void)service;
     (void)site;
-    *out = (struct node_look){ .opinion = *(const struct opinion *)ctx, .measured = !unmeasured };
+    *out = (struct node_look){ .opinion = *(const struct opinion *)ctx, .measured = !unmeasured, .read = answered };
     return true;
 }
 
@@ -85,7 +85,9 @@ TEST_ON(an_executor_says_once_that_its_server_is_the_one_at_the_address, struct 
 {
     struct opinion logged = *service_own_opinion(&k->state, core_app(k), B);
 
-    at_guard = 7;
+    at_guard = at_address = 7;
+    assert_false(reports(k, logged, 0)); /* that answer may be from a former address */
+    answered = true;
     at_address = 8;
     assert_false(reports(k, logged, 0));
     at_address = 7;
@@ -93,6 +95,7 @@ TEST_ON(an_executor_says_once_that_its_server_is_the_one_at_the_address, struct 
     core_app(k)->views[B].beside_server = NODE_B;
     assert_false(reports(k, logged, 0));
     at_guard = at_address = 0;
+    answered = false;
 }
 
 /* Power has failed everywhere, the primary stays dead, and coordd is up before PostgreSQL. */
