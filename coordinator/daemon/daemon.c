@@ -163,9 +163,9 @@ static void on_acknowledged(void *ctx, service_id service, site_id site, epoch_t
     node_saw_write(&((struct daemon *)ctx)->node, service, site, epoch, looked_index);
 }
 
-static void on_read(void *ctx, service_id service, site_id site, const struct postgres_view *view)
+static void on_read(void *ctx, service_id service, site_id site, instance_id instance)
 {
-    node_saw_server(&((struct daemon *)ctx)->node, service, site, view);
+    node_saw_server(&((struct daemon *)ctx)->node, service, site, instance);
 }
 
 static void on_leadership(void *ctx, const struct rnode_leadership *now)

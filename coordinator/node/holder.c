@@ -263,14 +263,15 @@ static bool is_shared(const struct holder *h, const struct state *s, service_id 
     return false;
 }
 
-/* The site's primary may be another server than this one: it was last found beside another node, or it answers at the address. A pause may have left it open, and
- * a lease for this server would say nothing about it. */
+/* The last lease was for another directory or another node, and its server may still be open. A lease for this server would say nothing about that one. The
+ * directory alone does not tell: it has the same identity on a cloned disk. */
 static bool may_be_a_copy(const struct holder *h, const struct service *svc, const struct identity *id, site_id site)
 {
-    node_id found_at = svc->views[site].beside_server;
+    const struct enforcement *last = &svc->lease.enforcement;
 
-    return svc->primary == site && id->instance != 0 &&
-           ((found_at != 0 && found_at != h->self) || (id->match == IDENTITY_OTHER && id->primary_at_address));
+    if (svc->primary != site || id->instance == 0 || (service_enforced(svc) && last->enforcing))
+        return false;
+    return svc->lease.holder != h->self || (last->instance != 0 && last->directory != id->directory);
 }
 
 /* The node's file may list a copy or another service's server under this name, and the system identifier would not show that. Then the service's address decides.
@@ -279,20 +280,20 @@ static enum obstacle doubt(const struct holder *h, const struct state *s, servic
 {
     const struct identity *id = &h->services[service].identity;
     const struct lease *lease = &s->services[service].lease;
+    bool copy = may_be_a_copy(h, &s->services[service], id, site);
 
-    if (id->match == IDENTITY_SAME ||
-        !(is_shared(h, s, service, site) || may_be_a_copy(h, &s->services[service], id, site)))
+    if (id->match == IDENTITY_SAME || !(copy || is_shared(h, s, service, site)))
         return OBSTACLE_NONE;
     if (id->match == IDENTITY_OTHER)
         return OBSTACLE_OTHER_SERVICE;
-    return lease->site == site && id->directory != 0 && id->directory == lease->enforcement.directory
+    return !copy && lease->site == site && id->directory != 0 && id->directory == lease->enforcement.directory
                ? OBSTACLE_NONE
                : OBSTACLE_UNCONFIRMED;
 }
 
-void holder_on_probe(struct holder *h, service_id service, instance_id instance, bool is_primary)
+void holder_on_probe(struct holder *h, service_id service, instance_id instance)
 {
-    identity_on_probe(&h->services[service].identity, instance, is_primary);
+    identity_on_probe(&h->services[service].identity, instance);
 }
 
 /* A server that has not answered in this directory is taken to hold the service's database: coord-rejoin refuses any other by itself. */

@@ -155,7 +155,7 @@ void holder_ask_now(struct holder *h, service_id service);
 void holder_on_guard(struct holder *h, const struct state *s, service_id service, uint64_t token,
                      const struct holder_guard *guard);
 /* This life of a server has answered at the service's address at this node's site; 0: one without lease_guard. */
-void holder_on_probe(struct holder *h, service_id service, instance_id instance, bool is_primary);
+void holder_on_probe(struct holder *h, service_id service, instance_id instance);
 /* The server that a rejoin is about to rewrite lies in this directory. holder_doubts() may be true afterwards. */
 void holder_on_directory(struct holder *h, const struct state *s, service_id service, directory_id directory);
 /* The server beside this node may be a copy or another service's, so no step and no rejoin may touch it. */

@@ -19,11 +19,10 @@ struct identity {
 
     bool probed;               /* a probe was answered since then */
     instance_id at_address;    /* the life that answered the last probe */
-    bool primary_at_address;   /* that life was not in recovery */
     enum identity_match match; /* holds for `directory`, also while its server is stopped */
 };
 
-void identity_on_probe(struct identity *id, instance_id instance, bool is_primary);
+void identity_on_probe(struct identity *id, instance_id instance);
 void identity_on_guard(struct identity *id, uint64_t system, instance_id instance, directory_id directory);
 /* The last probe reached the life that the guard named last. Unlike `match`, this ends as soon as another server answers at the address. */
 bool identity_is_at_address(const struct identity *id);

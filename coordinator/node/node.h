@@ -236,8 +236,8 @@ void node_set_beat(struct node *n, uint32_t beat_ms); /* from now on node_beat()
 void node_superseded(struct node *n, node_id by);
 /* The probes' opinion of one site has changed. */
 void node_look_changed(struct node *n, service_id service, site_id site);
-/* A probe of the service's address at `site` was answered. */
-void node_saw_server(struct node *n, service_id service, site_id site, const struct postgres_view *view);
+/* A probe of the service's address at `site` was answered by this life of a server; 0: one without lease_guard. */
+void node_saw_server(struct node *n, service_id service, site_id site, instance_id instance);
 /* A canary was acknowledged that was written in `epoch`, when `looked_index` was applied here. */
 void node_saw_write(struct node *n, service_id service, site_id site, epoch_t epoch, uint64_t looked_index);
 /* False while a leader that has just started waits for other nodes' clocks: at most two beats, once in its life. The log's time never goes

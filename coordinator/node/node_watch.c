@@ -142,10 +142,10 @@ static void report_opinions(struct node *n)
     }
 }
 
-void node_saw_server(struct node *n, service_id service, site_id site, const struct postgres_view *view)
+void node_saw_server(struct node *n, service_id service, site_id site, instance_id instance)
 {
     if (site == node_site(n))
-        holder_on_probe(&n->holder, service, view->instance, !view->in_recovery);
+        holder_on_probe(&n->holder, service, instance);
 }
 
 static void on_sighted(void *ctx, enum status status, const struct outcome *outcome)

@@ -27,8 +27,8 @@ struct prober_config {
     void (*on_opinion)(void *ctx, service_id service, site_id site);
     /* A canary was acknowledged; the look began when `looked_index` was applied and carried `epoch`. */
     void (*on_acknowledged)(void *ctx, service_id service, site_id site, epoch_t epoch, uint64_t looked_index);
-    /* A read was answered by a server, which may hold another database. */
-    void (*on_read)(void *ctx, service_id service, site_id site, const struct postgres_view *view);
+    /* A read was answered by this life of a server, which may hold another database. 0: it has no lease_guard. */
+    void (*on_read)(void *ctx, service_id service, site_id site, instance_id instance);
     /* NULL: the real probes. Tests make their own; `address` is numeric, and a NULL probe means that this look is not made. */
     struct probe *(*probe_create)(enum look look, const char *address, const char *conninfo);
 };

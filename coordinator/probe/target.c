@@ -252,7 +252,7 @@ static void on_look(void *ctx, const struct probe_result *result)
     if (result == NULL || t->closing || !is_current(t, svc))
         return;
     if (ok && (begun.look == LOOK_READ_FRESH || begun.look == LOOK_READ_PERSISTENT))
-        config->on_read(config->ctx, t->service, t->sight.site, &result->view);
+        config->on_read(config->ctx, t->service, t->sight.site, result->view.instance);
     if (sight_take(&t->sight, svc, &begun, result, clock_wall_ms())) {
         note(t, begun.look, result);
         if (begun.look == LOOK_CANARY)

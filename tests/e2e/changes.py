@@ -1,14 +1,12 @@
 """The main steps of docs/changes.md, with one service and no site loss in between."""
 from __future__ import annotations
 
-import contextlib
 import re
 import subprocess
 
 from lab.files import append, edit
 from lab.nameserver import KEY_NAME, SERVICE_NAME, ZONE
 from lab.postgres import BIN, USER
-from lab.processes import LabError
 from tests.e2e.scenario import Stage, scenario
 from tests.e2e.three_databases import THREE
 from tests.e2e.wrong_servers import PORT, QUIET, copy_of, restart_with, shop_entry
@@ -104,15 +102,13 @@ def a_copy_at_the_sites_second_node_gets_no_lease_in_a_pause(stage: Stage) -> No
 
 
 @scenario(suite="on-call", timing=QUIET)
-def a_lease_for_a_copy_beside_the_open_primary_allows_no_move(stage: Stage) -> None:
+def a_copy_in_the_file_of_the_primarys_node_gets_no_lease_in_a_pause(stage: Stage) -> None:
     lab, witness = stage.lab, stage.lab.node("site-c")
-    entry = start_copy(stage)
+    right, entry = lab.node("site-a").config_text(), start_copy(stage)
     witness.ctl_text("pause")
-    restart_with(stage, re.sub(r"local:\n(  .*\n)+", entry, lab.node("site-a").config_text()))
+    restart_with(stage, re.sub(r"local:\n(  .*\n)+", entry, right))
     lab.until(lambda: "a different one answers" in witness.ctl_text("events"), 60, "an alarm about the copy")
-    with contextlib.suppress(LabError):  # its exit code says that the lease is not enforced again
-        witness.ctl_text("resume")
-    lab.until(lambda: not (now := witness.service())["paused"] and "or a copy" in now["summary"], 30, "status names the copy")
-    stage.expect(witness.service()["lease"]["enforcement"] == "none", "the end of this lease will prove nothing")
-    stage.ctl_refused("site-c", "switchover", "site-b")
-    stage.expect(lab.try_write("site-a") and not lab.try_write("site-b"), "site-a alone takes writes")
+    lab.until(lambda: witness.service()["lease"]["state"] != "live", 30, "the end of the lease")
+    stage.expect(lab.try_write("site-a"), "the primary still takes writes")
+    restart_with(stage, right)
+    lab.until(lambda: witness.service()["lease"]["state"] == "live", 60, "a lease for the primary")

@@ -90,7 +90,7 @@ static void look_ended(struct watch *watch, struct look_slot *slot, const struct
     reply = reply != NULL ? reply : &failure;
     follow_primary(n, watch->service, svc->primary);
     if (read == PROBE_OK)
-        node_saw_server(&n->node, watch->service, watch->sight.site, &reply->view);
+        node_saw_server(&n->node, watch->service, watch->sight.site, reply->view.instance);
     take(watch, slot->begun, LOOK_READ_FRESH, read, &reply->view);
     if (slot->canary) {
         take(watch, slot->begun, LOOK_CANARY, reply->canary, &reply->view);

@@ -89,12 +89,12 @@ static void on_acknowledged(void *ctx, service_id service, site_id site, epoch_t
     w->acknowledged_index = looked_index;
 }
 
-static void on_read(void *ctx, service_id service, site_id site, const struct postgres_view *view)
+static void on_read(void *ctx, service_id service, site_id site, instance_id instance)
 {
     (void)ctx;
     (void)service;
     (void)site;
-    (void)view;
+    (void)instance;
 }
 
 static void on_closed(void *count)

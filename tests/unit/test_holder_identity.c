@@ -16,7 +16,7 @@ static void exchange_names(struct core *k)
 
 static enum obstacle probed(struct core *k, instance_id instance)
 {
-    holder_on_probe(&holder, APP, instance, true);
+    holder_on_probe(&holder, APP, instance);
     return holder_answered(k, &guard);
 }
 
@@ -120,6 +120,7 @@ TEST_ON(a_pause_opens_a_copy_of_a_service_that_is_not_at_this_site, struct core 
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     exchange_names(k);
     k->state.services[1].config.sites[0].site = C;
+    core_app(k)->lease.enforcement.directory = guard.directory;
     (void)holder_answered(k, &guard);
     holder_hears_the_log(k);
     assert_int_equal(holder_count(BYPASSED), 1);
@@ -134,31 +135,39 @@ TEST_ON(a_bypass_ends_though_the_names_were_exchanged_in_the_pause, struct core 
     assert_false(holder_last(BYPASSED)->on);
 }
 
-TEST_ON(a_lease_proves_nothing_while_another_primary_answers_at_the_address, struct core *k)
+static void assert_opened_only_after_a_probe(struct core *k)
 {
-    core_app(k)->mark = (struct mark){ .system = 8, .timeline = 1, .lsn = 1 };
-    guard.holding = (struct holding){ .system = 8, .timeline = 1, .lsn = 1 };
-    assert_int_equal(holder_answered(k, &guard), OBSTACLE_NONE);
-    holder_on_probe(&holder, APP, INSTANCE + 1, false); /* a standby takes no writes */
-    assert_int_equal(holder_answered(k, &guard), OBSTACLE_NONE);
-    assert_int_equal(probed(k, INSTANCE + 1), OBSTACLE_OTHER_SERVICE);
-    assert_int_equal(holder_answered(k, &guard), OBSTACLE_OTHER_SERVICE); /* also when the probes get no answer */
-    assert_false(holder_last(SUBMITTED)->renew.enforcement.enforcing);
-    assert_int_equal(probed(k, INSTANCE), OBSTACLE_NONE);
-    assert_true(holder_last(SUBMITTED)->renew.enforcement.enforcing);
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    guard.instance = INSTANCE + 1;
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_UNCONFIRMED);
+    assert_int_equal(probed(k, INSTANCE), OBSTACLE_OTHER_SERVICE);
+    assert_int_equal(effect_count, holder_count(ASKED));
+    (void)probed(k, guard.instance);
+    holder_hears_the_log(k);
+    assert_int_equal(holder_count(BYPASSED), 1);
 }
 
-TEST_ON(a_second_node_opens_its_server_only_once_that_answers_at_the_address, struct core *k)
+TEST_ON(a_pause_opens_another_directory_once_it_answers_at_the_address, struct core *k)
 {
-    core_app(k)->mark = (struct mark){ .system = 8, .timeline = 1, .lsn = 1 };
-    guard.holding = (struct holding){ .system = 8, .timeline = 1, .lsn = 1 };
+    guard.directory = core_app(k)->lease.enforcement.directory + 1;
+    assert_opened_only_after_a_probe(k);
+}
+
+TEST_ON(a_pause_opens_a_cloned_disk_at_another_node_once_it_answers_at_the_address, struct core *k)
+{
+    guard.directory = core_app(k)->lease.enforcement.directory = 2;
+    core_app(k)->lease.holder = 15;
+    core_app(k)->lease.state = LEASE_EXPIRED;
+    assert_opened_only_after_a_probe(k);
+}
+
+TEST_ON(a_wrong_address_does_not_keep_the_primary_closed_after_a_restart, struct core *k)
+{
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    core_app(k)->views[A].beside_server = 15;
+    guard.directory = core_app(k)->lease.enforcement.directory = 2;
     guard.instance = INSTANCE + 1;
-    guard.directory = 2;
-    assert_int_equal(holder_answered(k, &guard), OBSTACLE_UNCONFIRMED);
-    assert_int_equal(effect_count, holder_count(ASKED));
-    assert_int_equal(probed(k, guard.instance), OBSTACLE_NONE);
+    (void)holder_answered(k, &guard);
+    (void)probed(k, INSTANCE + 2);
     holder_hears_the_log(k);
     assert_int_equal(holder_count(BYPASSED), 1);
 }
