@@ -24,7 +24,8 @@ def restart_with_clocks_to_set(stage: Stage) -> None:
         node.kill()
     for node in lab.nodes:
         program = f'programs:\n  - {{ name: can-start, run: [ /usr/bin/test, "!", -e, "{lab.sites[node.site].directory}/broken" ] }}\n'
-        edit(node.config_file, "programs:\n", program)
+        if node.postgres:
+            edit(node.config_file, "programs:\n", program)
         node.start(env)
     lab.await_ready(PATIENCE_S)
 
