@@ -34,6 +34,7 @@ fail() { echo "$*" >&2; exit 1; }
 # Whoever owns the database may have put functions of their own first in its search path. A standby refuses every serializable query.
 options='-c search_path=pg_catalog,pg_temp -c default_transaction_isolation=read\ committed -c statement_timeout=0 -c idle_session_timeout=0'
 options+=' -c client_connection_check_interval=1000' # else each trial that is killed while it waits for a lock leaves a session behind
+options+=' -c jit=off' # the planner expects a thousand files in each folder, and compiling try_files then takes so long that it looks like a hung volume
 ask() { PGOPTIONS=$options "$bin/psql" -XAtq "$@"; }
 at_primary() { ask -d "$primary dbname=postgres" -c "$1"; }
 by_replication() { ask -F ' ' -d "$primary replication=true" -c "$1"; }
