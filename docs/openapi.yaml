@@ -919,6 +919,7 @@ components:
               within_ms: { type: integer, description: "one attempt" }
               on_failure: { type: string, enum: [ retry, ask, continue, abort ] }
               early: { type: boolean, description: "it begins with the move, and the promotion does not wait for it" }
+              may_be_left_out: { type: boolean, description: "it has `at: others`, and the failover goes on without it if its site is lost" }
               approve: { type: boolean, description: "it begins when a person says so" }
               by_hand: { type: [ string, "null" ], description: "what a person types, or does, in its place when it fails" }
               lacks: { type: [ string, "null" ], description: "the program or secret that the file of its node does not list; empty: none. null: another node runs it, and only that one knows" }

@@ -420,6 +420,7 @@ class Lab:
         off = switched_off_by(self.work / "machine")
         start = f'"{postgres.BIN}/pg_ctl", "start", "-w", "-D", "{site.postgres.data_dir}", "-l", "{site.directory}/restarts.log"'
         return (f'programs:\n  - {{ name: start-app, run: [ "{site.directory}/appctl", "start" ], show_output: true }}\n'
+                f'  - {{ name: stop-app, run: [ "{site.directory}/appctl", "stop" ], show_output: true }}\n'
                 f'  - {{ name: backup-time, run: [ /bin/cat, "{self.work}/backup-time" ] }}\n'
                 f'  - {{ name: start-postgres, run: [ {start} ] }}\n'
                 f'  - {{ name: off-site-a, {off} }}\n'

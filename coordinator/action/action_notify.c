@@ -99,6 +99,8 @@ static void begin(struct attempt *a)
     text_set(message.service, sizeof message.service, "%s", a->config.name);
     text_set(message.incident, sizeof message.incident, "%s", message.subject);
     text_set(message.id, sizeof message.id, "%s.%s.%s", operation, a->name, a->config.name);
+    if (service_config_step(&a->config, a->takeover)->at == AT_OTHERS) /* or receivers would drop all but one site's */
+        text_add(message.id, sizeof message.id, ".%s", a->site_name);
     step_waits(a, "%s to take the message", keys->receiver.to);
     a->self = message_begin(a->env->http, a->env->allowed, &message, step_left_ms(a), on_sent, a, &err);
     if (a->self == NULL)

@@ -80,7 +80,8 @@ static void next(struct attempt *a)
         const struct takeover_step *step = &a->config.takeover[place];
         struct allowed_lack lack;
 
-        if (step->early || step->on_failure == ON_FAILURE_CONTINUE) /* it has run already, or may fail */
+        /* It has run already, may fail, or does not run here. */
+        if (step->early || step->on_failure == ON_FAILURE_CONTINUE || step->at != AT_TARGET)
             continue;
         if (!action_ready(service_config_site(&a->config, a->site), step, a->env->allowed, &lack)) {
             note_failure(c, step->name, lack.what);

@@ -86,6 +86,7 @@ static struct json_t *view_step(const struct view *v, const struct step_run *run
     json_put(o, "with", own != NULL && own->with[0] != '\0' ? json_read(own->with, strlen(own->with), NULL) : NULL);
     json_put_int(o, "within_ms", plan_deadline_ms(v->config, run));
     json_put_text(o, "on_failure", on_failure_words[own != NULL ? own->on_failure : ON_FAILURE_RETRY]);
+    json_put_bool(o, "may_be_left_out", v->op.kind == OPERATION_FAILOVER && operation_run_is_elsewhere(&v->op, run));
     json_put_bool(o, "approve", run_held(run));
     json_put_bool(o, "early", plan_run_early(v->config, run));
     api_put_text(o, "by_hand", by_hand);

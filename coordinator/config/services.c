@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "core/drill.h"
 #include "core/outage.h"
+#include "core/stand_down.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -167,6 +168,39 @@ static void check_once(const struct reading *r, const struct service_config *c, 
                    steps[at].name);
 }
 
+/* Why a step of this list cannot have `at: others`; NULL: it can. */
+static const char *others_refused(const struct service_config *c, const struct runbook *book,
+                                  const struct takeover_step *step)
+{
+    if (action_named(step->action)->points_dns)
+        return "it would point DNS at a site where nobody writes";
+    if (step->early)
+        return "an early step would reach the primary while that still serves";
+    if (book != NULL && (stand_down_is(c, book->name) || drill_part_of(book->name) != PART_NONE))
+        return "this runbook must not reach the primary's site";
+    if (book == NULL && step->on_failure == ON_FAILURE_RETRY)
+        return "a broken site would hold the takeover up for good; add `on_failure: continue` or `ask`";
+    return NULL;
+}
+
+/* `book` NULL: the steps of `takeover`. */
+static void check_others(const struct reading *r, const struct service_config *c, const struct runbook *book)
+{
+    const struct takeover_step *steps = book != NULL ? book->steps : c->takeover;
+    uint8_t count = book != NULL ? book->step_count : c->takeover_count;
+    unsigned runs = service_config_runs(c, steps, count);
+
+    for (const struct takeover_step *step = steps; step < steps + count; step++)
+        if (step->at == AT_OTHERS && others_refused(c, book, step) != NULL)
+            yaml_error(r->y, &step->at, "step '%s' cannot run at the other sites: %s", step->name,
+                       others_refused(c, book, step));
+    if (runs > TAKEOVER_MAX)
+        yaml_error(r->y, steps[0].name,
+                   "a step with `at: others` counts once for each other site, so this list has %u, and %d fit: join "
+                   "some in a program",
+                   runs, TAKEOVER_MAX);
+}
+
 /* Step names are unique, and a step waits only for steps above it, so there can be no cycle. */
 static void check_steps(const struct reading *r, const struct service_config *c, struct takeover_step *steps,
                         uint8_t count)
@@ -225,6 +259,7 @@ static void check_runbooks(const struct reading *r, struct service_config *c)
         if (service_config_runbook(c, c->runbooks[i].name) != &c->runbooks[i])
             yaml_error(r->y, c->runbooks[i].name, "runbook '%s' stands twice", c->runbooks[i].name);
         check_steps(r, c, c->runbooks[i].steps, c->runbooks[i].step_count);
+        check_others(r, c, &c->runbooks[i]);
     }
 }
 
@@ -318,6 +353,7 @@ void services_read(struct services_config *out, struct yaml *y, const struct ser
         if (c->takeover_count == 0)
             add_default_steps(c);
         check_steps(&r, c, c->takeover, c->takeover_count);
+        check_others(&r, c, NULL);
         check_runbooks(&r, c);
         services_check_drills(out, c, y);
         services_check_names(out, c, y);

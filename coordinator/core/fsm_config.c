@@ -15,8 +15,13 @@
 
 /* --- is the change allowed? --- */
 
-/* True if `next` only corrects the steps of the running operation. That is allowed once the database has moved, and during a runbook. The steps must be the same;
- * their keys may change, and so may the sites' addresses and health pages. The next attempts use the new values. */
+static bool has_same_runs(const struct takeover_step *a, const struct takeover_step *b)
+{
+    return text_equal(a->name, b->name) && a->at == b->at;
+}
+
+/* True if `next` only corrects the steps of the running operation. That is allowed once the database has moved, and during a runbook. The steps and their sites must be the same;
+ * their other keys may change, and so may the sites' addresses and health pages. The next attempts use the new values. */
 static bool mends_steps(const struct service *svc, const struct service_config *next)
 {
     const struct service_config *now = &svc->config;
@@ -28,7 +33,7 @@ static bool mends_steps(const struct service *svc, const struct service_config *
     for (uint8_t i = 0; i < STEP_PLACES; i++)
         if (service_config_has_step(next, i) != service_config_has_step(now, i) ||
             (service_config_has_step(now, i) &&
-             !text_equal(service_config_step(next, i)->name, service_config_step(now, i)->name)))
+             !has_same_runs(service_config_step(now, i), service_config_step(next, i))))
             return false;
     rest.replication = now->replication; /* the new primary may have no standby to wait for */
     memcpy(rest.takeover, now->takeover, sizeof rest.takeover);
@@ -161,6 +166,14 @@ static bool sites_sound(const struct state *s, const struct service_config *conf
     return false;
 }
 
+static bool runs_fit(const struct service_config *config)
+{
+    for (const struct runbook *book = config->runbooks; book < config->runbooks + config->runbook_count; book++)
+        if (service_config_runs(config, book->steps, book->step_count) > TAKEOVER_MAX)
+            return false;
+    return service_config_runs(config, config->takeover, config->takeover_count) <= TAKEOVER_MAX;
+}
+
 /* Repeats the checks of the file reader, because a forged entry has not passed through it. */
 static bool config_sound(const struct state *s, const struct service_config *config, struct outcome *o)
 {
@@ -184,6 +197,10 @@ static bool config_sound(const struct state *s, const struct service_config *con
             fsm_refuse(o, "service %s: a step has 0 for `within` or `retry`", config->name);
             return false;
         }
+    if (!runs_fit(config)) {
+        fsm_refuse(o, "service %s: with `at: others` a list has more than %d steps", config->name, TAKEOVER_MAX);
+        return false;
+    }
     wrong = service_config_runbook_steps(config) > RUNBOOK_STEPS_MAX ? record_field(&service_record, "runbooks")
                                                                      : record_wrong(&service_record, config);
     if (wrong != NULL)
@@ -332,11 +349,11 @@ static void begin_mended_steps(struct state *s, struct service *svc, const struc
         struct step_run *run = &svc->operation.runs[i];
         const struct takeover_step *a = service_config_step(now, run->takeover);
         const struct takeover_step *b = service_config_step(next, run->takeover);
-        bool mended = is_mended(now, a, next, b, svc->operation.to,
-                                run->state == RUN_SKIPPED && phrase_is(&run->detail, PHRASE_SKIPPED));
+        bool skipped = run->state == RUN_SKIPPED && phrase_is(&run->detail, PHRASE_SKIPPED);
 
         if (run->step != STEP_TAKEOVER ||
-            !(mended || (run->state == RUN_PENDING && run_tries(run) == 0 && a->approve != b->approve)))
+            !(is_mended(now, a, next, b, run->site, skipped) ||
+              (run->state == RUN_PENDING && run_tries(run) == 0 && a->approve != b->approve)))
             continue;
         run_begin_anew(run, b);
         event_add(s, FACT_STEP_MENDED, svc->operation.service, run->site, svc->operation.id, "%s", run->name);
@@ -347,7 +364,7 @@ static void begin_mended_steps(struct state *s, struct service *svc, const struc
 static bool has_ended(const struct service *svc, const struct service_config *next, const struct takeover_step *step)
 {
     for (unsigned i = 0; i < svc->config.takeover_count; i++)
-        if (text_equal(svc->config.takeover[i].name, step->name))
+        if (has_same_runs(&svc->config.takeover[i], step))
             return (svc->takeover_owed & (1u << i)) == 0 &&
                    !is_mended(&svc->config, &svc->config.takeover[i], next, step, svc->primary, false);
     return false;

@@ -23,6 +23,23 @@ static struct step_run *run_of(struct service *svc, uint8_t index, struct outcom
     return &svc->operation.runs[index];
 }
 
+/* True: the run has ended instead of being assigned. */
+static bool leave_out(struct state *s, struct service *svc, struct step_run *run)
+{
+    const struct phrase why = plan_run_left_out(s, &svc->operation, run);
+
+    if (!phrase_given(&why))
+        return false;
+    (void)run_move(run, RUN_EV_SKIP);
+    run->ended_ms = s->now_ms;
+    run->detail = why;
+    event_add(s, FACT_STEP_LEFT_OUT, svc->operation.service, run->site, svc->operation.id, "%s\t%s", run->name,
+              why.facts);
+    fsm_ask_after(s, svc, run);
+    fsm_settle(s, svc);
+    return true;
+}
+
 void fsm_step_assign(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_step_assign *in = &c->step_assign;
@@ -35,6 +52,8 @@ void fsm_step_assign(struct state *s, const struct command *c, struct outcome *o
         fsm_refuse(o, "step %s is not due, or another attempt was first", run->name);
         return;
     }
+    if (leave_out(s, svc, run))
+        return;
     if (in->node == 0 || in->node != plan_run_node(s, &svc->operation, run)) {
         fsm_refuse(o, "node %" PRIu64 " is not the executor of %s", in->node, state_site_name(s, run->site));
         return;

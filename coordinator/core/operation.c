@@ -250,7 +250,7 @@ int64_t operation_recovery_ms(const struct operation *op)
     int64_t since_ms = operation_closed_since(op), ended_ms = since_ms;
 
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++) {
-        if (run->step != STEP_CANARY && run->step != STEP_TAKEOVER)
+        if ((run->step != STEP_CANARY && run->step != STEP_TAKEOVER) || operation_run_is_elsewhere(op, run))
             continue;
         if (run->state != RUN_DONE)
             return -1;
@@ -261,10 +261,17 @@ int64_t operation_recovery_ms(const struct operation *op)
 
 const struct step_run *operation_skipped(const struct operation *op)
 {
-    for (unsigned i = 0; i < op->run_count; i++)
-        if (op->runs[i].step == STEP_TAKEOVER && op->runs[i].state == RUN_SKIPPED)
-            return &op->runs[i];
+    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
+        if (run->step == STEP_TAKEOVER && run->state == RUN_SKIPPED && !operation_run_is_elsewhere(op, run))
+            return run;
     return NULL;
+}
+
+bool operation_target_unproven(const struct operation *op)
+{
+    const struct step_run *check = operation_run(op, STEP_CHECK_SITE, SITE_NONE);
+
+    return operation_skipped(op) != NULL || (check != NULL && check->state == RUN_SKIPPED);
 }
 
 bool operation_gave_way(const struct operation *op)

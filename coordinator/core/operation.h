@@ -158,6 +158,11 @@ static inline bool operation_by_hand(const struct operation *op)
 {
     return op->kind == OPERATION_PROMOTE || op->kind == OPERATION_SWITCHOVER;
 }
+/* The run belongs to a step with `at: others`. */
+static inline bool operation_run_is_elsewhere(const struct operation *op, const struct step_run *run)
+{
+    return run->step == STEP_TAKEOVER && run->site != op->to;
+}
 static inline bool run_ended(const struct step_run *run)
 {
     return run->state == RUN_DONE || run->state == RUN_SKIPPED;
@@ -193,11 +198,13 @@ bool operation_only_checkpoints(const struct operation *op);
 /* Since when clients could not write, as far as the cluster saw. A failed or lost primary served until about its last renewal, and at most until the verdict. A
  * healthy primary that is moved by hand serves until it is fenced. */
 int64_t operation_closed_since(const struct operation *op);
-/* The time from operation_closed_since() until the first write and all `takeover` steps had ended; it is compared with `objective`. -1: one of these steps has not
+/* The time from operation_closed_since() until the first write and all `takeover` steps at the target had ended; it is compared with `objective`. -1: one of these steps has not
  * succeeded. */
 int64_t operation_recovery_ms(const struct operation *op);
-/* The first step of `takeover` that was skipped, so that nothing shows that the application works. NULL: none. */
+/* The first step of `takeover` that was skipped at the target, so that nothing shows that the application works. NULL: none. */
 const struct step_run *operation_skipped(const struct operation *op);
+/* Such a step or `check_site` was skipped. Clients may still use the old site's application, or its Redis may be the only one that has the data. */
+bool operation_target_unproven(const struct operation *op);
 /* Adds a pending run; there is room for all that a plan has. */
 struct step_run *operation_add_run(struct operation *op, enum step step, site_id site);
 

@@ -181,11 +181,17 @@ void plan_begin(const struct state *s, struct operation *op)
 static void add_step(const struct service_config *config, struct operation *op, uint8_t place)
 {
     const struct takeover_step *step = service_config_step(config, place);
-    struct step_run *run = operation_add_run(op, STEP_TAKEOVER, op->to);
 
-    run->takeover = place;
-    run->retry_after_ms = step->approve || (step->once && op->kind == OPERATION_TAKEOVER) ? RUN_HELD_MS : 0;
-    (void)text_copy(run->name, sizeof run->name, step->name);
+    for (const struct site_config *site = config->sites; site < config->sites + config->site_count; site++) {
+        struct step_run *run;
+
+        if ((site->site == op->to) != (step->at == AT_TARGET))
+            continue;
+        run = operation_add_run(op, STEP_TAKEOVER, site->site);
+        run->takeover = place;
+        run->retry_after_ms = step->approve || (step->once && op->kind == OPERATION_TAKEOVER) ? RUN_HELD_MS : 0;
+        (void)text_copy(run->name, sizeof run->name, step->name);
+    }
 }
 
 static void add_steps(const struct service_config *config, struct operation *op, uint8_t first, uint8_t count)
@@ -224,12 +230,14 @@ void plan_takeover(const struct state *s, struct operation *op, uint16_t places)
 
     for (uint8_t place = 0; place < config->takeover_count; place++) {
         bool wanted = (places & (1u << place)) != 0;
+        unsigned first = op->run_count;
 
         if (!wanted && !follows_a_run(config, op, place))
             continue;
         add_step(config, op, place);
-        if (!wanted) /* it was skipped before its turn, and still orders the steps around it */
-            (void)run_move(&op->runs[op->run_count - 1], RUN_EV_SKIP);
+        /* It was skipped before its turn, and still orders the steps around it. */
+        for (unsigned i = first; !wanted && i < op->run_count; i++)
+            (void)run_move(&op->runs[i], RUN_EV_SKIP);
     }
 }
 
@@ -241,10 +249,11 @@ static void add_checks(const struct service *svc, struct operation *op)
     if (svc->config.drills.backup_program[0] != '\0')
         (void)operation_add_run(op, STEP_CHECK_BACKUP, op->to);
     for (uint8_t place = 0; svc->primary != SITE_NONE && place < svc->config.takeover_count; place++) {
-        struct step_run *run = operation_add_run(op, STEP_CHECK_STEP, op->to);
+        const struct takeover_step *step = &svc->config.takeover[place];
+        struct step_run *run = operation_add_run(op, STEP_CHECK_STEP, step->at == AT_TARGET ? op->to : svc->primary);
 
         run->takeover = place;
-        (void)text_copy(run->name, sizeof run->name, service_config_step(&svc->config, place)->name);
+        (void)text_copy(run->name, sizeof run->name, step->name);
     }
 }
 
@@ -557,4 +566,15 @@ node_id plan_run_node(const struct state *s, const struct operation *op, const s
     if (certificate_needs_holder(run->step) && svc->lease.site == run->site && svc->lease.holder != 0)
         return svc->lease.holder;
     return executor != 0 ? executor : state_site_node(s, run->site);
+}
+
+/* A takeover must not wait for the site that it replaces. A runbook does wait: a person has asked for it at every site. */
+struct phrase plan_run_left_out(const struct state *s, const struct operation *op, const struct step_run *run)
+{
+    if (op->state != OPERATION_PROMOTED || !operation_run_is_elsewhere(op, run))
+        return (struct phrase){ 0 };
+    if (!state_heard(s, plan_run_node(s, op, run)))
+        return phrase_of(PHRASE_SITE_AWAY, "");
+    return operation_target_unproven(op) ? phrase_of(PHRASE_TARGET_UNPROVEN, "%s", state_site_name(s, op->to))
+                                         : (struct phrase){ 0 };
 }

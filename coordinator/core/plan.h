@@ -75,6 +75,9 @@ bool plan_run_due(const struct service *svc, const struct operation *op, const s
  * servers that must be proven stopped or closed. */
 node_id plan_run_node(const struct state *s, const struct operation *op, const struct step_run *run);
 
+/* Why a run that is due is skipped instead of assigned; empty if it is not. */
+struct phrase plan_run_left_out(const struct state *s, const struct operation *op, const struct step_run *run);
+
 /* The lease's holder also holds, or last held, the lease of another service that may be serving, or has the partner that one needs. So its machine must stay on. */
 bool plan_machine_serves_others(const struct state *s, const struct service *svc);
 /* Why a node must not give the order to switch off, which was assigned to it some time ago; NULL if it may. */

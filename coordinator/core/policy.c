@@ -138,6 +138,15 @@ unsigned service_config_runbook_steps(const struct service_config *config)
     return count;
 }
 
+unsigned service_config_runs(const struct service_config *config, const struct takeover_step *steps, uint8_t count)
+{
+    unsigned runs = 0;
+
+    for (unsigned i = 0; i < count; i++)
+        runs += steps[i].at == AT_OTHERS ? config->site_count - 1u : 1;
+    return runs;
+}
+
 enum status receiver_check(const struct receiver *receiver, struct error *err)
 {
     if ((receiver->recipient_count > 0) != (receiver->from[0] != '\0'))

@@ -107,6 +107,10 @@ struct site_config { /* one eligible site of one service */
 enum on_failure { ON_FAILURE_RETRY, ON_FAILURE_ASK, ON_FAILURE_CONTINUE, ON_FAILURE_ABORT, ON_FAILURE_COUNT };
 extern const char *const on_failure_words[ON_FAILURE_COUNT + 1]; /* NULL at the end */
 
+/* Where a step runs: at the site that takes over or that a runbook was begun for; or once at each other site of the service. */
+enum step_at { AT_TARGET, AT_OTHERS, AT_COUNT };
+extern const char *const step_at_words[AT_COUNT + 1]; /* NULL at the end */
+
 /* One step that follows the first write at the new site: the name of an action (action/action.h) and its keys, which the core passes on unread. If a coordd does
  * not know the action, the step fails and says so. */
 struct takeover_step {
@@ -118,6 +122,7 @@ struct takeover_step {
     uint32_t within_ms;                             /* one attempt */
     uint32_t retry_ms;                              /* pause after an attempt that failed */
     enum on_failure on_failure;
+    enum step_at at;
     bool approve;    /* it begins when a person says so */
     bool early;      /* it begins with the move, before the point of no return (core/stand_down.h) */
     bool once;       /* only a person begins it a second time */
@@ -211,6 +216,8 @@ const struct site_config *service_config_site(const struct service_config *confi
 const struct takeover_step *service_config_step(const struct service_config *config, uint8_t place);
 bool service_config_has_step(const struct service_config *config, uint8_t place);
 unsigned service_config_runbook_steps(const struct service_config *config);
+/* How many runs a list of the service's steps becomes. An operation has room for TAKEOVER_MAX. */
+unsigned service_config_runs(const struct service_config *config, const struct takeover_step *steps, uint8_t count);
 /* The place in `notify` of the receiver of that name; -1: there is none. */
 int service_config_receiver(const struct service_config *config, const char *to);
 /* NULL: it has no runbook of that name. */

@@ -105,6 +105,8 @@ const char *const on_failure_words[ON_FAILURE_COUNT + 1] = {
     [ON_FAILURE_ABORT] = "abort",
 };
 
+const char *const step_at_words[AT_COUNT + 1] = { [AT_TARGET] = "target", [AT_OTHERS] = "others" };
+
 static const struct field takeover_fields[] = {
     FIELD(takeover_step, name, "step", TEXT, .required = true, .shape = &shape_name, .example = "health",
           .help = "The step's name in `after`, in reports and in `coordctl skip`."),
@@ -115,6 +117,10 @@ static const struct field takeover_fields[] = {
     FIELD_LIST(takeover_step, after, after_count, "after", TEXTS, .shape = &shape_name,
                .help = "Earlier steps in the list that must end before this step begins. Left out: the step begins "
                        "with the first write."),
+    FIELD(takeover_step, at, "at", ENUM, .words = step_at_words, .fallback = "target",
+          .help =
+              "target: the step runs at the site that takes over, or at the runbook's site. others: it runs once at "
+              "each other site of the service. A takeover leaves out a site that is lost (docs/steps.md)."),
     FIELD(takeover_step, within_ms, "within", DURATION, .min = 100, .max = 86400000, .fallback = "5m",
           .help = "How long one attempt may take. A longer attempt is ended, with everything that it runs, and another "
                   "follows."),

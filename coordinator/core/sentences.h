@@ -80,6 +80,7 @@
     X(FACT_STEP_DONE, "step_done", EVENT_STEP, "{step} at {site} done in {ms} ms: {detail}") \
     X(FACT_STEP_SKIPPED, "step_skipped", EVENT_ALARM, "step {step} at {site} skipped by {who}: {reason}") \
     X(FACT_STEP_GIVEN_UP, "step_skipped", EVENT_ALARM, "step {step} at {site} is skipped: on_failure is `continue`") \
+    X(FACT_STEP_LEFT_OUT, "step_left_out", EVENT_STEP, "step {step} at {site} is {why}") \
     X(FACT_STEP_HELD, "step_held", EVENT_ALARM, "{service}: operation {operation} waits for a person: coordctl {word} {operation} {step}") \
     X(FACT_STEP_MENDED, "step_repeated", EVENT_STEP, "step {step} at {site} begins anew: apply has changed it") \
     X(FACT_STEP_RESTARTED, "step_repeated", EVENT_STEP, "step {step} at {site} begins anew: coordd was restarted, so it may run twice") \
@@ -255,6 +256,8 @@
     X(PHRASE_SKIPPED, "skipped", "skipped by {who}: {reason}") \
     X(PHRASE_NOT_NEEDED, "not_needed", "not needed: another proof or candidate was first") \
     X(PHRASE_FOR_REJOIN, "for_rejoin", "not needed: the rejoin of that server sets whom it follows") \
+    X(PHRASE_SITE_AWAY, "site_away", "left out: the node there is not in contact") \
+    X(PHRASE_TARGET_UNPROVEN, "target_unproven", "left out: a step was skipped at {site}, so the other sites stay as they are") \
     X(PHRASE_FOR_FAILOVER, "for_failover", "given up: a failover takes priority") \
     X(PHRASE_FOR_PROMOTION, "for_promotion", "given up: another promotion follows") \
     X(PHRASE_FOR_ABORT, "for_abort", "given up: it was aborted") \

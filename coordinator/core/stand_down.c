@@ -31,10 +31,8 @@ void stand_down_moved(struct service *svc, site_id from, site_id to)
 void stand_down_operation_ended(struct service *svc)
 {
     const struct operation *op = &svc->operation;
-    const struct step_run *check = operation_run(op, STEP_CHECK_SITE, SITE_NONE);
 
-    /* Clients may still use the old site's application, or its Redis may be the only one that has the data. */
-    if (op->new_epoch != 0 && (operation_skipped(op) != NULL || (check != NULL && check->state == RUN_SKIPPED)))
+    if (op->new_epoch != 0 && operation_target_unproven(op))
         svc->leave_due = 0;
     if (op->kind == OPERATION_RUNBOOK && text_equal(op->runbook, svc->config.on_abort))
         svc->undo_aborted =

@@ -45,6 +45,8 @@ static void print_conditions(const struct ctl *ctl, const struct json_t *step)
         ctl_print(ctl, "; waits for a person: coordctl approve ID %s", ctl_word(step, "step"));
     if (json_look_bool(step, "early"))
         ctl_print(ctl, "; begins before the point of no return");
+    if (json_look_bool(step, "may_be_left_out"))
+        ctl_print(ctl, "; is left out if that site is lost");
     if (strcmp(on_failure, "abort") == 0)
         ctl_print(ctl, "; aborts %s when it fails", json_look_bool(step, "early") ? "a switchover" : "the runbook");
     if (strcmp(on_failure, "ask") == 0)

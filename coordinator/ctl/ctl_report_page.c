@@ -332,7 +332,7 @@ static bool is_deviation(const struct json_t *event)
 {
     return text_has_word(
         "approved aborted vouched step_failed step_skipped action_failed sighting may_write step_begun "
-        "step_repeated paused drill_ended drill_left drill_stays",
+        "step_left_out step_repeated paused drill_ended drill_left drill_stays",
         ctl_word(event, "fact"));
 }
 

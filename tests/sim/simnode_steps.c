@@ -188,7 +188,7 @@ static void do_effect(struct server *s, struct effect *e)
         return;
     case STEP_TAKEOVER:
         s->application = s->application || e->takeover == TAKEOVER_APP;
-        e->result.ok = e->takeover >= TAKEOVER_MAX || /* a runbook's */
+        e->result.ok = e->takeover >= TAKEOVER_STOP || /* or a runbook's */
                        (s->application && (e->takeover == TAKEOVER_APP || s->service->dns.site == s->site));
         return;
     case STEP_RECONNECT:
@@ -446,6 +446,8 @@ void simnode_begin(void *ctx, struct attempt *a)
     e = effect_of(n, a, index);
     if (a->step == STEP_FENCE || a->step == STEP_SWITCH_OFF || a->step == STEP_WATCHDOG) /* these may act at once */
         world_on_effect(world_service_at(n->world, a->service), n, a->name);
+    if (a->step == STEP_TAKEOVER && a->takeover == TAKEOVER_STOP && text_equal(a->site_name, a->primary_name))
+        sim_fail(s, "a step for the other sites runs at the primary's");
     if (a->stops && server->running && !elsewhere)
         server_kill(server);
     if (server == NULL || sim_chance(s, n->world->options.step_fails_ppm)) {

@@ -354,6 +354,13 @@ static void fill_config(struct world *w, unsigned service, struct service_config
         text_set(c->sites[i].health_url, sizeof c->sites[i].health_url, "http://host-%u/health", i);
     }
     fill_takeover(c, w->options.ask);
+    if (w->options.others)
+        c->takeover[c->takeover_count++] = (struct takeover_step){ .name = "stop",
+                                                                   .action = "stop",
+                                                                   .at = AT_OTHERS,
+                                                                   .on_failure = ON_FAILURE_CONTINUE,
+                                                                   .within_ms = 10000,
+                                                                   .retry_ms = 1000 };
     if (w->options.early) {
         c->runbooks[c->runbook_count++] =
             (struct runbook){ .name = "undo", .step_count = 1, .steps = { c->runbooks[0].steps[0] } };

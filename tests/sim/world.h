@@ -36,6 +36,7 @@ struct world_options {
     bool clock_ppm_extreme;    /* each clock runs at the fastest or slowest rate allowed */
     uint32_t step_fails_ppm;   /* how often a step fails by itself */
     bool ask;                  /* the application is started when a person says so */
+    bool others;               /* a last step of the takeover runs at each other site */
     bool early;                /* the application is started with the move, and a runbook follows an abort */
     bool ladder;               /* nodes know their machines, so that "off" is a proof; and they have watchdogs */
     bool switch_off;           /* a failover waits until the machine of the old primary is off */
@@ -48,7 +49,7 @@ struct world_options {
     uint32_t step_strange_ppm; /* how often a step answers late, never, or with nonsense */
 };
 
-enum { TAKEOVER_DNS, TAKEOVER_APP, TAKEOVER_HEALTH }; /* in each service's configuration */
+enum { TAKEOVER_DNS, TAKEOVER_APP, TAKEOVER_HEALTH, TAKEOVER_STOP }; /* in each service's configuration */
 
 struct dns_register { /* the sentinel record: refuses an older epoch */
     epoch_t epoch;

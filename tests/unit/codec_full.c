@@ -18,6 +18,7 @@ static void full_steps(struct takeover_step steps[TAKEOVER_MAX])
         END(step->with);
         END(step->name);
         step->on_failure = ON_FAILURE_COUNT - 1;
+        step->at = AT_COUNT - 1;
         step->approve = step->reads_site = true;
         step->after_count = TAKEOVER_AFTER_MAX;
         for (unsigned k = 0; k < TAKEOVER_AFTER_MAX; k++)

@@ -185,3 +185,18 @@ TEST_ON(a_service_with_one_site_has_no_plan, struct core *k)
     core_app(k)->config.site_count = 1;
     assert_null(plan_at(k, NODE_C));
 }
+
+TEST_ON(the_plan_says_which_step_a_lost_site_would_not_run, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+    struct json_t *plan;
+
+    config.takeover[1].at = AT_OTHERS;
+    assert_accepted(core_configure(k, &config), k);
+    plan = plan_at(k, NODE_C);
+    assert_true(json_look_bool(step_named(plan, "app"), "may_be_left_out"));
+    assert_false(json_look_bool(step_named(plan, "dns"), "may_be_left_out"));
+    core_ready_to_follow(k);
+    assert_same_steps(k, plan, core_operation(k));
+    json_free(plan);
+}

@@ -384,6 +384,39 @@ TEST(early_steps_point_no_name_and_wait_for_no_later_step)
         "16:15: no runbook 'undo' stands under `runbooks`\n");
 }
 
+TEST(a_step_at_the_other_sites_neither_reaches_a_primary_nor_holds_a_takeover_up)
+{
+    expect_services(
+        "services:\n" PAIR "      - { at: others, step: fine, action: http, on_failure: ask }\n"
+        "      - { at: others, step: dns, action: cloudflare, with: { zone: 023e105f4ecef8ad9ca31a8372d0c353, name: "
+        "a.org, token: t } }\n"
+        "      - { at: others, step: soon, action: http, early: true }\n"
+        "      - { at: others, step: stop, action: http }\n    on_leave: leave\n    runbooks:\n"
+        "      - { runbook: breach, steps: [ { at: others, step: a, action: http } ] }\n"
+        "      - { runbook: leave, steps: [ { at: others, step: b, action: http } ] }\n"
+        "      - { runbook: drill-isolated, steps: [ { at: others, step: c, action: wait, with: { for: 1s } } ] }\n",
+        "15:15: step 'dns' cannot run at the other sites: it would point DNS at a site where nobody writes\n"
+        "16:15: step 'soon' cannot run at the other sites: an early step would reach the primary while that still "
+        "serves\n"
+        "17:15: step 'stop' cannot run at the other sites: a broken site would hold the takeover up for good; add "
+        "`on_failure: continue` or `ask`\n"
+        "21:42: step 'b' cannot run at the other sites: this runbook must not reach the primary's site\n"
+        "22:51: step 'c' cannot run at the other sites: this runbook must not reach the primary's site\n");
+}
+
+TEST(a_step_at_the_other_sites_counts_once_for_each)
+{
+    char file[2000] = "services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", "") SITE("site-b", "10.0.0.2", "")
+        SITE("site-c", "10.0.0.3", "") "    takeover:\n";
+
+    for (int i = 0; i < TAKEOVER_MAX / 2; i++)
+        text_add(file, sizeof file, "      - { step: s%d, action: http, at: others, on_failure: ask }\n", i);
+    expect_services(file, "");
+    text_add(file, sizeof file, "      - { step: health, action: http }\n");
+    expect_services(file, "17:17: a step with `at: others` counts once for each other site, so this list has 11, and "
+                          "10 fit: join some in a program\n");
+}
+
 TEST(a_runbook_has_a_name_and_steps_like_those_of_a_takeover)
 {
     expect_services("services:\n" PAIR "      - { step: health, action: http }\n    runbooks:\n"
