@@ -168,6 +168,16 @@ static void judge_first_unheard(const struct state *s, const struct service *svc
     api_way_out(out, "start coordd at %s; its node file must list %s under `local`", site, svc->config.name);
 }
 
+static void judge_first_doubt(const struct state *s, const struct service *svc, enum obstacle obstacle,
+                              struct api_judgement *out)
+{
+    const char *site = state_site_name(s, svc->config.primary);
+
+    api_say(out, service_enforced(svc) ? API_CRITICAL : API_WARNING, "%s gets no first lease: %s", site,
+            obstacle_why(obstacle));
+    api_way_out(out, "%s", phrase_say(phrase_of_obstacle(obstacle, site)).text);
+}
+
 void api_judge_unguarded(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     const char *site = state_site_name(s, svc->config.primary);
@@ -198,13 +208,17 @@ void api_judge_unguarded(const struct state *s, const struct service *svc, struc
         judge_first_unheard(s, svc, out);
         return;
     }
+    if (obstacle_is_doubt(obstacle)) {
+        judge_first_doubt(s, svc, obstacle, out);
+        return;
+    }
     api_say(out, API_WARNING,
             "not guarded yet: %s gets its first lease when its coordinator runs and its PostgreSQL has loaded "
             "lease_guard",
             site);
     api_way_out(out, "add lease_guard to shared_preload_libraries there and restart PostgreSQL; journalctl -u "
                      "coordd says what else is missing");
-    if (obstacle_is_doubt(obstacle) || obstacle == OBSTACLE_NO_SOCKET)
+    if (obstacle == OBSTACLE_NO_SOCKET)
         api_way_out(out, "%s", phrase_say(phrase_of_obstacle(obstacle, site)).text);
 }
 

@@ -319,6 +319,13 @@ bool holder_doubts(const struct holder *h, service_id service)
     return obstacle_is_doubt(holder_obstacle(h, service));
 }
 
+/* No earlier lease says which server is the service's, and the one at the address may be open, or lack lease_guard. Only the lease waits: a bypass does not, or a
+ * probe that cannot log in would close a primary in shadow. */
+bool holder_awaits_first_probe(const struct holder *h, const struct state *s, service_id service)
+{
+    return s->services[service].primary == SITE_NONE && h->services[service].identity.match != IDENTITY_SAME;
+}
+
 /* The mistake may as well be in the services file, and that must not close a primary. So a server that holds the lease keeps it. */
 bool holder_leaves_alone(const struct holder *h, const struct state *s, service_id service)
 {
@@ -468,7 +475,7 @@ static void ask_for_lease(struct holder *h, const struct state *s, service_id se
             ask_promises(h, s, sample, &renew);
         return;
     }
-    if (!may_ask(svc, site) || in_recovery) {
+    if (!may_ask(svc, site) || in_recovery || holder_awaits_first_probe(h, s, service)) {
         sample->token = 0;
         return;
     }

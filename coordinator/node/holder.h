@@ -160,6 +160,8 @@ void holder_on_probe(struct holder *h, service_id service, instance_id instance)
 void holder_on_directory(struct holder *h, const struct state *s, service_id service, directory_id directory);
 /* The server beside this node may be a copy or another service's, so no step and no rejoin may touch it. */
 bool holder_doubts(const struct holder *h, service_id service);
+/* The service has had no lease, and gets none here until the server beside this node has answered at the site's address. */
+bool holder_awaits_first_probe(const struct holder *h, const struct state *s, service_id service);
 /* The holder doubts the server, and does not even renew a lease for it. */
 bool holder_leaves_alone(const struct holder *h, const struct state *s, service_id service);
 /* Why the server beside this node could not lead, for its opinion; OBSTACLE_UNKNOWN: not asked yet in this life. */

@@ -89,6 +89,22 @@ static void count_missed(struct node *n, service_id service, struct node_look *o
         own->opinion.ready = false;
 }
 
+/* `read`: the probes get answers at the site's address. */
+static enum obstacle own_obstacle(struct node *n, service_id service, site_id site, bool read)
+{
+    const struct service *svc = &n->state->services[service];
+    enum obstacle obstacle = node_rejoin_obstacle(n, service, holder_obstacle(&n->holder, service));
+
+    if (obstacle != OBSTACLE_NONE || site == svc->primary)
+        return obstacle;
+    /* The lag is measured and the clients are sent to another server than the one that this node would promote. */
+    if (n->holder.services[service].identity.match == IDENTITY_OTHER)
+        return OBSTACLE_OTHER_SERVICE;
+    if (!read && site == svc->config.primary && holder_awaits_first_probe(&n->holder, n->state, service))
+        return OBSTACLE_UNCONFIRMED;
+    return OBSTACLE_NONE;
+}
+
 void node_look_changed(struct node *n, service_id service, site_id site)
 {
     int slot = state_member_slot(n->state, n->config.self);
@@ -112,11 +128,7 @@ void node_look_changed(struct node *n, service_id service, site_id site)
     if (view->behind && now.opinion.streaming)
         now.opinion.ready = false;
     if (site == node_site(n)) {
-        now.opinion.obstacle = node_rejoin_obstacle(n, service, holder_obstacle(&n->holder, service));
-        /* The lag is measured and the clients are sent to another server than the one that this node would promote. */
-        if (now.opinion.obstacle == OBSTACLE_NONE && site != n->state->services[service].primary &&
-            n->holder.services[service].identity.match == IDENTITY_OTHER)
-            now.opinion.obstacle = OBSTACLE_OTHER_SERVICE;
+        now.opinion.obstacle = own_obstacle(n, service, site, now.read);
         /* The WAL receiver of a branched standby starts and fails again and again, and may be seen streaming in between. */
         if (mark_branched(&n->state->services[service].mark, n->holder.services[service].timeline)) {
             now.opinion.ready = now.opinion.streaming = false;

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import re
 import subprocess
+import time
 
 from lab.files import append, edit
 from lab.nameserver import KEY_NAME, SERVICE_NAME, ZONE
@@ -112,3 +113,25 @@ def a_copy_in_the_file_of_the_primarys_node_gets_no_lease_in_a_pause(stage: Stag
     stage.expect(lab.try_write("site-a"), "the primary still takes writes")
     restart_with(stage, right)
     lab.until(lambda: witness.service()["lease"]["state"] == "live", 60, "a lease for the primary")
+
+
+@scenario(suite="on-call", timing=QUIET)
+def a_copy_gets_no_first_lease_while_the_primary_is_open(stage: Stage) -> None:
+    """The service is added anew as `shop`, and the pause of the old one has left the primary open."""
+    lab, a, b, witness = stage.lab, stage.lab.node("site-a"), stage.lab.node("site-b"), stage.lab.node("site-c")
+    right, entry = a.config_text().replace("service: app", "service: shop"), start_copy(stage).replace("service: app", "service: shop")
+    witness.ctl_text("pause", "app")
+    lab.until(lambda: witness.service()["lease"]["enforcement"] == "none", 30, "an open guard")
+    a.kill()
+    edit(lab.services_file, "name: app\n", "name: shop\n")
+    lab.until(lambda: witness.ctl_text("apply", "-f", str(lab.services_file)), 30, "the end of the lease")
+    b.kill()
+    edit(b.config_file, "service: app", "service: shop")
+    b.start()
+    lab.until(lambda: witness.ctl_text("arm", "shop"), 30, "the armed service")
+    restart_with(stage, re.sub(r"local:\n(  .*\n)+", entry, right))
+    lab.until(lambda: witness.service("shop")["primary"] or "a different one answers" in witness.service("shop")["summary"], 60, "a lease, or its refusal")
+    time.sleep(2)  # several renewals
+    stage.expect_writes(witness.service("shop")["primary"] is None and lab.try_write("site-a"), f"no lease: {witness.service('shop')['summary']}")
+    restart_with(stage, right)
+    lab.until(lambda: witness.service("shop")["lease"]["state"] == "live", 60, "a lease for the primary")

@@ -249,6 +249,23 @@ TEST_ON(shadow_is_not_left_while_the_first_lease_waits_for_a_standby, struct cor
     assert_accepted(core_heard(k, NODE_B, true) && put_first(k, MODE_AUTO, A), k);
 }
 
+TEST_ON(shadow_is_not_left_while_the_first_lease_waits_for_a_probe, struct core *k)
+{
+    struct opinion *own = &core_app(k)->views[A].opinions[state_member_slot(&k->state, NODE_A)];
+
+    core_app(k)->primary = SITE_NONE;
+    core_app(k)->lease = (struct lease){ 0 };
+    own->obstacle = OBSTACLE_UNCONFIRMED;
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_says(judge(k)->summary, "site-a gets no first lease");
+    assert_says(judge(k)->way_out, "the address and login in the services file");
+    assert_accepted(put_first(k, MODE_SHADOW, A), k);
+    assert_int_equal(judge(k)->health, API_WARNING);
+    assert_false(put_first(k, MODE_AUTO, A));
+    own->obstacle = OBSTACLE_NONE;
+    assert_accepted(put_first(k, MODE_AUTO, A), k);
+}
+
 TEST_ON(a_partner_that_stops_streaming_behind_an_unheard_holder_is_critical, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false), k);

@@ -171,3 +171,30 @@ TEST_ON(a_wrong_address_does_not_keep_the_primary_closed_after_a_restart, struct
     holder_hears_the_log(k);
     assert_int_equal(holder_count(BYPASSED), 1);
 }
+
+static void forget_the_lease(struct core *k)
+{
+    core_app(k)->primary = SITE_NONE;
+    core_app(k)->lease = (struct lease){ 0 };
+}
+
+TEST_ON(the_first_lease_goes_only_to_the_server_at_the_address, struct core *k)
+{
+    forget_the_lease(k);
+    (void)holder_answered(k, &guard);
+    (void)probed(k, 0); /* a primary without lease_guard */
+    (void)probed(k, INSTANCE + 1);
+    assert_int_equal(holder_count(SUBMITTED), 0);
+    (void)probed(k, INSTANCE);
+    assert_int_equal(holder_last(SUBMITTED)->command, COMMAND_GRANT);
+}
+
+TEST_ON(shadow_opens_the_primary_before_any_probe, struct core *k)
+{
+    forget_the_lease(k);
+    core_app(k)->config.mode = MODE_SHADOW;
+    (void)holder_answered(k, &guard);
+    holder_hears_the_log(k);
+    assert_int_equal(holder_count(BYPASSED), 1);
+    assert_int_equal(holder_count(SUBMITTED), 0);
+}

@@ -46,7 +46,7 @@ static bool reports(struct core *k, struct opinion seen, uint32_t timeline)
     n->holder.services[APP] = (struct holder_service){ .local = true, .timeline = timeline };
     n->holder.services[APP].identity =
         (struct identity){ .instance = at_guard, .at_address = at_address, .match = match };
-    n->holder.services[APP].obstacle = match != IDENTITY_UNKNOWN ? OBSTACLE_NONE : OBSTACLE_UNKNOWN;
+    n->holder.services[APP].obstacle = match != IDENTITY_UNKNOWN || at_guard != 0 ? OBSTACLE_NONE : OBSTACLE_UNKNOWN;
     node_look_changed(n, APP, B);
     reported = n->services[APP].reporting[B];
     node_submit_waiting(n);
@@ -95,6 +95,22 @@ TEST_ON(an_executor_says_once_that_its_server_is_the_one_at_the_address, struct 
     core_app(k)->views[B].beside_server = NODE_B;
     assert_false(reports(k, logged, 0));
     at_guard = at_address = 0;
+    answered = false;
+}
+
+TEST_ON(a_node_says_that_the_first_lease_waits_for_its_probes, struct core *k)
+{
+    struct opinion *logged = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
+
+    core_app(k)->primary = SITE_NONE;
+    at_guard = 7;
+    assert_false(reports(k, *logged, 0)); /* a standby asks for no lease */
+    core_app(k)->config.primary = B;
+    logged->obstacle = OBSTACLE_UNCONFIRMED;
+    assert_false(reports(k, *logged, 0));
+    answered = true;
+    assert_true(reports(k, *logged, 0));
+    at_guard = 0;
     answered = false;
 }
 
