@@ -586,8 +586,11 @@ check_delay() {
 # A reload passes over a pg_hba.conf with a bad line, but a start does not. A line that has both a type and an error only never matches.
 check_hba() {
     local line
-    line=$(PGCONNECT_TIMEOUT=2 at_standby 'SELECT min(line_number) FROM pg_hba_file_rules() WHERE type IS NULL')
-    [ -z "$line" ] || fail "it would not start again: correct line $line of its pg_hba.conf (see pg_hba_file_rules)"
+    line=$(PGCONNECT_TIMEOUT=2 at_standby 'SELECT coalesce(min(line_number), 0) FROM pg_hba_file_rules() WHERE type IS NULL')
+    if [ -z "$line" ] && [ "$(PGCONNECT_TIMEOUT=2 at_standby "SELECT has_function_privilege('pg_hba_file_rules()', 'EXECUTE')")" = f ]; then
+        fail "the role of conninfo may not execute pg_hba_file_rules(): repeat that GRANT of setup.sql at the primary"
+    fi
+    [ "${line:-0}" = 0 ] || fail "it would not start again: correct line $line of its pg_hba.conf (see pg_hba_file_rules)"
 }
 
 # A standby does not start with a lower limit than its primary runs with. A value on the command line is known only to the start program.

@@ -75,6 +75,14 @@ class StandbysTest(Pair):
         hba.write_bytes(hba.read_bytes() + b"host all app 10.9.0.1 trust\n")
         self.assertIn(f"correct line {len(hba.read_bytes().splitlines())} of its pg_hba.conf", self.trial())
 
+    def test_a_trial_that_may_not_look_at_pg_hba_conf_says_so(self):
+        self.old.sql("CREATE ROLE looker LOGIN IN ROLE pg_monitor")
+        command = self.command()[:6]
+        command[4] += " user=looker"
+        self.assertIn("may not execute pg_hba_file_rules()", run_as_account(*command, check=False).stdout)
+        self.old.sql("GRANT EXECUTE ON FUNCTION pg_hba_file_rules() TO looker")
+        self.assertEqual(run_as_account(*command).stdout, "")
+
     def test_an_old_primary_whose_delay_keeps_it_from_streaming(self):
         self.part()
         archive = f"{self.old.directory}/archive"
