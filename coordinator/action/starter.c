@@ -73,7 +73,11 @@ static void on_looked_after_start(void *ctx, const struct data_dir_state *state,
     struct starter *s = ctx;
 
     s->look = NULL;
-    if (err == NULL && state->life != DATA_DIR_RUNNING) {
+    if (err != NULL) {
+        not_started(s, err->text, "the start program has ended without an error: look whether PostgreSQL runs");
+        return;
+    }
+    if (state->life != DATA_DIR_RUNNING) {
         not_started(s, "the start program has ended without an error, but no server runs in data_dir",
                     "see PostgreSQL's log and the journal of its unit, and whether the program names this server");
         return;
