@@ -29,6 +29,7 @@ from lab.processes import FreezeGuard, LabError, Processes, as_user, ignore_sign
 NODES = ("a1", "b1", "c1")
 DATABASES = ("site-a", "site-b")
 PYTHON = "/usr/bin/python3"
+QUICK_S = 3  # longer than a failover on `metro` timing, whose stages pass quickly
 PROGRAMS = ("coordinator/coordd", "coordinator/coord-supervise", "coordinator/coord-rejoin", "coordinator/coord-clone",
             "coordinator/coordctl", "fencing/lease_guard/lease_guard.so")
 CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)
@@ -264,8 +265,8 @@ class Lab:
             return False
 
     def until(self, look: Callable[[], object], timeout_s: float, what: str):
-        """Calls look() until it returns a true value, and returns that value."""
-        deadline, last = time.monotonic() + timeout_s, ""
+        """Calls look() until it returns a true value, and returns that value. Asks less often the longer it waits: many looks start a process."""
+        begun, last = time.monotonic(), ""
         while True:
             try:
                 found = look()
@@ -273,9 +274,10 @@ class Lab:
                     return found
             except (LabError, LookupError, TypeError) as error:
                 last = f"; last: {error!r}"
-            if time.monotonic() > deadline:
+            waited_s = time.monotonic() - begun
+            if waited_s > timeout_s:
                 raise LabError(f"not seen within {timeout_s:g} s: {what}{last} (logs: {self.work}/log)")
-            time.sleep(0.05)
+            time.sleep(0.05 if waited_s < QUICK_S else 0.2)
 
     def http_writer(self, **options) -> Writer:
         """A client of the application: resolves the service's name at the authority before each connection."""
