@@ -14,7 +14,7 @@ ONCE_ONLY = ("lease_guard", "test_raft", "cloudflare")  # never retried: a failu
 CRASHED = re.compile(r"coordd has crashed|event=assertion_failed|ERROR: \w+Sanitizer|: runtime error: |Test failed with exception|Assertion .* failed")  # never retried either
 ON_DISK = ("test_raft", "test_kept", "coordd_disk")  # these test what a file system keeps
 OUTSIDE = ("test_fence_container",)  # compares the view from outside all namespaces with the view from inside one
-LONGEST = ("dns_plan", "rejoin", "rejoin_saved", "rejoin_histories", "coordd_flood", "coordd_sigterm", "test_raft_cluster", "test_coordctl",
+LONGEST = ("dns_plan", "rejoin", "rejoin_saved", "rejoin_histories", "rejoin_standbys", "coordd_flood", "coordd_sigterm", "test_raft_cluster", "test_coordctl",
            "clone", "test_raft_disk", "test_raft_storage", "route53", "test_probe_lines", "lease_guard_timelines", "lease_guard_seal")  # started first
 TIMEOUT_S = 1800
 # The sanitizer would map new pages to clear its notes on each large block, and a state has 26 MB. This changes nothing that it checks.
@@ -68,11 +68,12 @@ def run(directory: Path, name: str, *selection: str, prefix: str = "") -> Result
     tests = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)["tests"]
     if not tests:
         return Result(failed=[f"{name}: ctest found no tests (`{' '.join(command)}`)"])
-    return side_by_side.run(sorted((_program(test, prefix) for test in tests), key=lambda job: job.name not in LONGEST), per_core=3)
+    return side_by_side.run(sorted((_program(test, prefix) for test in tests), key=lambda job: job.name not in LONGEST))
 
 
 def _program(test: dict, prefix: str) -> Program:
     name, its = test["name"], {one["name"]: one["value"] for one in test["properties"]}
     argv = ["timeout", "--verbose", "--foreground", "--signal=KILL", str(its.get("TIMEOUT", TIMEOUT_S)),
             "env", "-C", its["WORKING_DIRECTORY"], SANITIZER, *its.get("ENVIRONMENT", []), *test.get("command", [f"{name} (not built)"])]
-    return Program(name, prefix + name, argv, on_disk=name.startswith(ON_DISK))
+    computes = its.get("LABELS") == ["sim"]
+    return Program(name, prefix + name, argv, on_disk=name.startswith(ON_DISK), cores=1 if computes else 0.33, computes=computes)

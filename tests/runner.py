@@ -120,8 +120,15 @@ def run_bench() -> Result:
     return result
 
 
+def low_priority() -> ThreadPoolExecutor:
+    """On Linux each thread has its own niceness."""
+    return ThreadPoolExecutor(1, initializer=os.setpriority, initargs=(os.PRIO_PROCESS, 0, max(os.nice(0), side_by_side.LAST_IN_LINE)))
+
+
 def run_programs(kind: str) -> Result:
-    return programs.run_kind(build(SOURCE, "debug"), kind)
+    with low_priority() as low:  # scenarios may be running already
+        built = low.submit(build, SOURCE, "debug").result()
+    return programs.run_kind(built, kind)
 
 
 def run_integration() -> Result:
@@ -163,7 +170,8 @@ KINDS: dict[str, Callable[[], Result]] = {
     "fuzz-short": lambda: fuzzing.run(FUZZ_SHORT_S),
     "fuzz-build": build_fuzz_programs,
 }
-DEFAULT = ("e2e", "unit", "integration", "sim", "tidy", *(() if real_kubernetes.missing() else ("kube",)))  # e2e first: the build with the sanitizers is made beside it
+DEFAULT = ("e2e", "unit", "integration", "sim", "tidy", *(() if real_kubernetes.missing() else ("kube",)))
+WAITING = ("e2e", "on-call", "unit", "integration")  # these share the machine, so the last tests of one kind do not run alone
 COMPUTING = ("sim", "tidy", "fuzz-build")  # these do not depend on timing, so they can run while the others wait
 
 
@@ -183,11 +191,14 @@ def run_kinds(kinds: dict[str, Callable[[], Result]]) -> Result:
 
 
 def run_all(kinds: dict[str, Callable[[], Result]]) -> Result:
-    """Runs the COMPUTING kinds beside the others at a low priority, unless a benchmark is among the kinds."""
-    beside = {kind: run for kind, run in kinds.items() if kind in COMPUTING and "bench" not in kinds}
-    with ThreadPoolExecutor(1, initializer=os.nice, initargs=(side_by_side.LAST_IN_LINE,)) as pool:  # on Linux each thread has its own niceness
-        computed = pool.submit(run_kinds, beside)
-        return run_kinds({kind: run for kind, run in kinds.items() if kind not in beside}).plus(computed.result())
+    """Runs the WAITING kinds all at once, and the COMPUTING ones beside them at a low priority. The others follow one by one, with the machine to themselves."""
+    total = Result()
+    with low_priority() as low, ThreadPoolExecutor(len(WAITING)) as pool:
+        begun = [pool.submit(run_kinds, {kind: run}) for kind, run in kinds.items() if kind in WAITING]
+        begun.append(low.submit(run_kinds, {kind: run for kind, run in kinds.items() if kind in COMPUTING}))
+    for one in begun:
+        total.add(one.result())
+    return total.plus(run_kinds({kind: run for kind, run in kinds.items() if kind not in WAITING + COMPUTING}))
 
 
 def main() -> int:

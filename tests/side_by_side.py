@@ -6,9 +6,9 @@ import re
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Callable
 
 from tests.result import Result
 
@@ -16,6 +16,8 @@ SOURCE = Path(__file__).resolve().parent.parent
 SKIPPED = 77  # SKIPPED and BREACH are exit codes
 BREACH = 3  # a write was lost, there was a second primary, or coordd crashed: timing never excuses that
 LAST_IN_LINE = 5  # the niceness of jobs that only compute; at 19 they would never end on a busy machine
+CORES = os.cpu_count() or 1
+LOOK_S = 1  # how long the processors are watched before a job gets what they have left
 
 
 def in_own_namespaces(argv: list[str], logs: Path | None = None) -> list[str]:
@@ -30,7 +32,8 @@ class Job:
     title: str
     argv: list[str]
     on_disk: bool = False  # otherwise its /tmp is in memory
-    large: bool = False  # it takes as much of the processors as two others, so no second such job runs beside it
+    cores: float = 0.5  # what it needs at its busiest; a lab of three sites takes a third of a core even while it waits
+    computes: bool = False  # it does not depend on timing, so it takes no room from the jobs that do
 
     @property
     def logs(self) -> Path:
@@ -57,15 +60,54 @@ class Job:
                       reasons={self.name: reason[0]} if reason else {})
 
 
-def run(jobs: list[Job], per_core: float = 2) -> Result:
-    """Starts the jobs in list order, `per_core` at a time on each core. A lab of three sites takes a third of a core even while it waits."""
-    total, one_large = Result(), threading.Lock()
+def idle_s() -> float:
+    """The time that all processors together have been idle."""
+    return int(Path("/proc/stat").read_text(encoding="ascii").split(maxsplit=5)[4]) / os.sysconf("SC_CLK_TCK")
 
-    def in_turn(job: Job) -> Result:
-        with one_large if job.large else nullcontext():
+
+class Machine:
+    """Decides when the next job starts: at once while the jobs' `cores` fit. Beyond that, up to twice as many, a job starts only after the processors
+    were seen to have half its share idle. So a busy or slow machine gets no more jobs than fit, and jobs that wait for long do not leave a fast one idle."""
+
+    def __init__(self, cores: int, idle: Callable[[], float] = idle_s) -> None:
+        self.cores, self.idle = cores, idle
+        self.running: list[Job] = []
+        self.first_in_line = threading.Lock()  # or small jobs would pass a large one for ever
+        self.ended = threading.Condition()
+
+    def admit(self, job: Job) -> None:
+        def fits(cores: int) -> bool:
+            return not self.running or sum(one.cores for one in (job, *self.running)) <= cores
+
+        with self.first_in_line, self.ended:
+            while not fits(self.cores):
+                before = self.idle()
+                if self.ended.wait_for(lambda: fits(self.cores), LOOK_S) or (fits(2 * self.cores) and self.idle() - before >= job.cores / 2 * LOOK_S):
+                    break
+            self.running.append(job)
+
+    def run(self, job: Job) -> Result:
+        """Runs a job that was admitted."""
+        try:
             return job.run()
+        finally:
+            with self.ended:
+                self.running.remove(job)
+                self.ended.notify()
 
-    with ThreadPoolExecutor(int(per_core * (os.cpu_count() or 1))) as pool:
-        for result in pool.map(in_turn, jobs):
-            total.add(result)
+
+FOR_WAITING, FOR_COMPUTING = Machine(CORES), Machine(CORES)
+
+
+def run(jobs: list[Job]) -> Result:
+    """Starts the jobs in list order. Several threads may call this at once, and then take turns."""
+    total = Result()
+    with ThreadPoolExecutor(max(len(jobs), 1)) as pool:
+        started = []
+        for job in jobs:
+            machine = FOR_COMPUTING if job.computes else FOR_WAITING
+            machine.admit(job)
+            started.append(pool.submit(machine.run, job))
+    for one in started:
+        total.add(one.result())
     return total

@@ -83,7 +83,7 @@ def jobs(suite: str, build: Path, words: list[str]) -> list[side_by_side.Job]:
     if any(found.dns is not NameServer for found in wanted):
         emulators.environment()  # do this first: a scenario's own network cannot fetch packages
     return [side_by_side.Job(f"{suite}: {found.name}", found.name.replace("_", " "),
-                             [sys.executable, "-m", "tests.e2e", "--build", str(build), "--alone", found.name], large=len(found.databases) > 2) for found in wanted]
+                             [sys.executable, "-m", "tests.e2e", "--build", str(build), "--alone", found.name], cores=1 if len(found.databases) > 2 else 0.5) for found in wanted]
 
 
 def main() -> int:
