@@ -37,6 +37,7 @@ struct sever {
     enum unsever_phase back_phase;
     uint32_t gone_count;
     bool awaits_replay;
+    bool reload_ignored; /* at the last look the receiver ran, and primary_conninfo was still set */
     uint64_t confirmed_lsn;
     char saved_path[PATH_MAX];
     char slot[NAME_MAX_BYTES];
@@ -51,15 +52,17 @@ static const char look_sql[] =
     " pg_has_role(current_user, 'pg_read_all_stats', 'USAGE'), current_setting('primary_slot_name')";
 enum look_column { IN_RECOVERY, CONNINFO, INTERVAL, SEES_RECEIVER, SLOT };
 
+#define GONE_REST_SQL SESSION_BACKLOG_SQL ", current_setting('primary_conninfo') <> ''"
+enum gone_column { IS_GONE, BACKLOG, STILL_SET };
 static const char gone_sql[] =
-    "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver'), " SESSION_BACKLOG_SQL;
+    "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver'), " GONE_REST_SQL;
 /* A standby that has just started asks for no receiver, and does not know what it holds, until it has replayed its own WAL. This waits for that too,
  * unless a person or a restore_command holds the replay up. */
 static const char gone_and_replayed_sql[] =
     "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver' OR"
     " (backend_type = 'startup' AND pg_last_wal_receive_lsn() IS NULL AND coalesce(wait_event, '') NOT IN"
     " ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryPause', 'RecoveryApplyDelay', "
-    "'RestoreCommand'))), " SESSION_BACKLOG_SQL;
+    "'RestoreCommand'))), " GONE_REST_SQL;
 
 static void file_save(uv_work_t *work)
 {
@@ -166,8 +169,9 @@ static void sever_step(struct session *s)
         session_query(s, v->awaits_replay ? gone_and_replayed_sql : gone_sql);
         return;
     case GONE_WAIT:
-        session_read_backlog(s, 1); /* the startup process ends the receiver, and may first replay what it has */
-        v->gone_count = session_flag(s, 0) ? v->gone_count + 1 : 0;
+        session_read_backlog(s, BACKLOG); /* the startup process ends the receiver, and may first replay what it has */
+        v->reload_ignored = !session_flag(s, IS_GONE) && session_flag(s, STILL_SET);
+        v->gone_count = session_flag(s, IS_GONE) ? v->gone_count + 1 : 0;
         v->phase = v->gone_count < GONE_LOOKS ? GONE : POSITION;
         session_wait(s, SESSION_POLL_MS);
         return;
@@ -178,6 +182,16 @@ static void sever_step(struct session *s)
         end_when_replayed(v);
         return;
     }
+}
+
+/* No replay would end that receiver, so the operator must not be told to wait for one. */
+static void on_error(struct session *s)
+{
+    if (s->err.status != STATUS_TIMED_OUT || !((struct sever *)s)->reload_ignored)
+        return;
+    s->err = ERROR_NONE;
+    (void)error_set(&s->err, STATUS_TIMED_OUT,
+                    "PostgreSQL ignores the reload that ends its WAL receiver: correct the file that its log names");
 }
 
 static void unsever_step(struct session *s)
@@ -228,6 +242,7 @@ struct session *sever_begin(struct session_request request, const char *saved_pa
     text_set(v->slot, sizeof v->slot, "%s", slot);
     v->confirmed_lsn = confirmed_lsn;
     v->awaits_replay = awaits_replay;
+    v->session.on_error = on_error;
     return &v->session;
 }
 

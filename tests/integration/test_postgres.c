@@ -308,6 +308,18 @@ TEST(a_position_is_awaited_for_the_given_time_and_at_a_standby_only)
     assert_false(ends(position_await_begin(at(&primary), UINT64_MAX, 2 * PATIENCE_MS), STATUS_OK).in_recovery);
 }
 
+TEST(a_sever_whose_reload_is_ignored_says_so)
+{
+    static struct pg_server deaf;
+
+    pg_server_create_standby(&deaf, "unread", &primary);
+    pg_server_configure(&deaf, "include 'missing.conf'\n");
+    (void)ends(sever_begin(briefly_at(&deaf), saved_path, "", 0, true), STATUS_TIMED_OUT);
+    assert_says(outcome.err.text, "ignores the reload");
+    pg_server_signal_wait(&deaf, SIGQUIT);
+    assert_int_equal(unlink(saved_path), 0);
+}
+
 TEST(a_primary_is_not_severed)
 {
     (void)sever(&primary, "", STATUS_REFUSED);
