@@ -176,6 +176,9 @@ static void judge_first_doubt(const struct state *s, const struct service *svc, 
     api_say(out, service_enforced(svc) ? API_CRITICAL : API_WARNING, "%s gets no first lease: %s", site,
             obstacle_why(obstacle));
     api_way_out(out, "%s", phrase_say(phrase_of_obstacle(obstacle, site)).text);
+    if (service_enforced(svc))
+        text_add(out->way_out, sizeof out->way_out, "; if it is the right one, coordctl pause %s lets it write",
+                 svc->config.name);
 }
 
 void api_judge_unguarded(const struct state *s, const struct service *svc, struct api_judgement *out)

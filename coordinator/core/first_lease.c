@@ -41,7 +41,7 @@ const char *first_lease_objection(const struct state *s, const struct service *s
     if (enforces && svc->armed && first_lease_awaited(s, svc, config) != SITE_NONE)
         return "a site is not yet seen to be a standby, so the primary would get no lease and refuse writes: see "
                "coordctl status";
-    if (enforces && svc->armed && obstacle_is_doubt(service_own_opinion(s, svc, config->primary)->obstacle))
+    if (enforces && obstacle_is_doubt(service_own_opinion(s, svc, config->primary)->obstacle))
         return "the server under local: at the primary's site has not answered at that site's address, so it would get "
                "no "
                "lease and refuse writes: see coordctl status";

@@ -221,6 +221,8 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
         end_old_failure(s, look, result, &svc->lease);
         return false;
     }
+    if (look == LOOK_READ_PERSISTENT)
+        s->unread = !s->read;
     /* The port may be wrong, or somebody has replaced our server. The health of such a server says nothing about the service. */
     if (look == LOOK_READ_FRESH)
         s->another = sight_is_another(svc, result);

@@ -21,6 +21,7 @@ struct node_look node_look_of(const struct node *n, const struct sight *sight, u
     return (struct node_look){ .opinion = observer_opinion(&sight->observer),
                                .measured = observer_measured(&sight->observer),
                                .read = sight->read,
+                               .unread = sight->unread,
                                .replayed_lsn = sight->replayed_lsn,
                                .streamed_lsn = sight->streamed_lsn,
                                .unnoticed_us = sight_unnoticed_us(sight, node_now_us(n)),
@@ -89,20 +90,20 @@ static void count_missed(struct node *n, service_id service, struct node_look *o
         own->opinion.ready = false;
 }
 
-/* `read`: the probes get answers at the site's address. */
-static enum obstacle own_obstacle(struct node *n, service_id service, site_id site, bool read)
+/* `unread`: the probes of the site's address fail. */
+static enum obstacle own_obstacle(struct node *n, service_id service, site_id site, bool unread)
 {
     const struct service *svc = &n->state->services[service];
+    const struct holder_service *hs = &n->holder.services[service];
     enum obstacle obstacle = node_rejoin_obstacle(n, service, holder_obstacle(&n->holder, service));
+    /* This comes before any other obstacle: the log must learn that no lease will follow the end of a bypass. */
+    bool awaits_probe = site == svc->config.primary && hs->identity.instance != 0 && hs->silences == 0 &&
+                        holder_awaits_first_probe(&n->holder, n->state, service);
 
-    if (obstacle != OBSTACLE_NONE || site == svc->primary)
-        return obstacle;
-    /* The lag is measured and the clients are sent to another server than the one that this node would promote. */
-    if (n->holder.services[service].identity.match == IDENTITY_OTHER)
+    /* At a standby, the lag is measured and the clients are sent to another server than the one that this node would promote. */
+    if (hs->identity.match == IDENTITY_OTHER && (awaits_probe || (obstacle == OBSTACLE_NONE && site != svc->primary)))
         return OBSTACLE_OTHER_SERVICE;
-    if (!read && site == svc->config.primary && holder_awaits_first_probe(&n->holder, n->state, service))
-        return OBSTACLE_UNCONFIRMED;
-    return OBSTACLE_NONE;
+    return awaits_probe && unread ? OBSTACLE_UNCONFIRMED : obstacle;
 }
 
 void node_look_changed(struct node *n, service_id service, site_id site)
@@ -128,7 +129,7 @@ void node_look_changed(struct node *n, service_id service, site_id site)
     if (view->behind && now.opinion.streaming)
         now.opinion.ready = false;
     if (site == node_site(n)) {
-        now.opinion.obstacle = own_obstacle(n, service, site, now.read);
+        now.opinion.obstacle = own_obstacle(n, service, site, now.unread);
         /* The WAL receiver of a branched standby starts and fails again and again, and may be seen streaming in between. */
         if (mark_branched(&n->state->services[service].mark, n->holder.services[service].timeline)) {
             now.opinion.ready = now.opinion.streaming = false;

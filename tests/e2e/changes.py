@@ -115,11 +115,9 @@ def a_copy_in_the_file_of_the_primarys_node_gets_no_lease_in_a_pause(stage: Stag
     lab.until(lambda: witness.service()["lease"]["state"] == "live", 60, "a lease for the primary")
 
 
-@scenario(suite="on-call", timing=QUIET)
-def a_copy_gets_no_first_lease_while_the_primary_is_open(stage: Stage) -> None:
-    """The service is added anew as `shop`, and the pause of the old one has left the primary open."""
+def add_anew_as_shop(stage: Stage) -> str:
+    """The pause of the old service leaves the primary open. Its node is stopped; returns the file that this node should have."""
     lab, a, b, witness = stage.lab, stage.lab.node("site-a"), stage.lab.node("site-b"), stage.lab.node("site-c")
-    right, entry = a.config_text().replace("service: app", "service: shop"), start_copy(stage).replace("service: app", "service: shop")
     witness.ctl_text("pause", "app")
     lab.until(lambda: witness.service()["lease"]["enforcement"] == "none", 30, "an open guard")
     a.kill()
@@ -128,6 +126,29 @@ def a_copy_gets_no_first_lease_while_the_primary_is_open(stage: Stage) -> None:
     b.kill()
     edit(b.config_file, "service: app", "service: shop")
     b.start()
+    return a.config_text().replace("service: app", "service: shop")
+
+
+@scenario(suite="on-call", timing=QUIET)
+def a_primary_that_the_probes_cannot_log_in_to_is_not_closed_for_its_first_lease(stage: Stage) -> None:
+    lab, witness, server = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-a")
+    right, hba = add_anew_as_shop(stage), server.data_dir / "pg_hba.conf"
+    allowed = hba.read_text(encoding="utf-8")
+    hba.write_text("local all coord_local reject\nhost all coord all reject\n" + allowed, encoding="utf-8")
+    server.stop()
+    server.start()
+    restart_with(stage, right)
+    lab.until(lambda: "has not yet answered" in witness.service("shop")["summary"] and lab.try_write("site-a"), 60, "the reason in status, and writes")
+    stage.expect("would get no lease" in stage.ctl_refused("site-c", "arm", "shop"), "nothing closes it")
+    hba.write_text(allowed, encoding="utf-8")
+    server.execute("SELECT pg_reload_conf()")
+    lab.until(lambda: witness.service("shop")["lease"]["state"] == "live", 60, "its lease")
+
+
+@scenario(suite="on-call", timing=QUIET)
+def a_copy_gets_no_first_lease_while_the_primary_is_open(stage: Stage) -> None:
+    lab, witness = stage.lab, stage.lab.node("site-c")
+    entry, right = start_copy(stage).replace("service: app", "service: shop"), add_anew_as_shop(stage)
     lab.until(lambda: witness.ctl_text("arm", "shop"), 30, "the armed service")
     restart_with(stage, re.sub(r"local:\n(  .*\n)+", entry, right))
     lab.until(lambda: witness.service("shop")["primary"] or "a different one answers" in witness.service("shop")["summary"], 60, "a lease, or its refusal")

@@ -259,7 +259,10 @@ TEST_ON(shadow_is_not_left_while_the_first_lease_waits_for_a_probe, struct core 
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_says(judge(k)->summary, "site-a gets no first lease");
     assert_says(judge(k)->way_out, "the address and login in the services file");
-    assert_accepted(put_first(k, MODE_SHADOW, A), k);
+    assert_says(judge(k)->way_out, "coordctl pause app lets it write");
+    core_app(k)->armed = false;
+    assert_false(core_set(k, SERVICE_ARM));
+    assert_accepted(put_first(k, MODE_SHADOW, A) && core_set(k, SERVICE_ARM), k);
     assert_int_equal(judge(k)->health, API_WARNING);
     assert_false(put_first(k, MODE_AUTO, A));
     own->obstacle = OBSTACLE_NONE;

@@ -8,14 +8,16 @@
 
 AROUND_EACH_TEST(core_setup, core_teardown);
 
-static bool answered, unmeasured, catching_up;
+static bool answered, unread, no_login, unmeasured, catching_up;
 static enum identity_match match;
 
 static bool look(void *ctx, service_id service, site_id site, struct node_look *out)
 {
     (void)service;
     (void)site;
-    *out = (struct node_look){ .opinion = *(const struct opinion *)ctx, .measured = !unmeasured, .read = answered };
+    *out = (struct node_look){
+        .opinion = *(const struct opinion *)ctx, .measured = !unmeasured, .read = answered, .unread = unread
+    };
     return true;
 }
 
@@ -47,6 +49,8 @@ static bool reports(struct core *k, struct opinion seen, uint32_t timeline)
     n->holder.services[APP].identity =
         (struct identity){ .instance = at_guard, .at_address = at_address, .match = match };
     n->holder.services[APP].obstacle = match != IDENTITY_UNKNOWN || at_guard != 0 ? OBSTACLE_NONE : OBSTACLE_UNKNOWN;
+    if (no_login)
+        n->holder.services[APP].obstacle = OBSTACLE_LOGIN;
     node_look_changed(n, APP, B);
     reported = n->services[APP].reporting[B];
     node_submit_waiting(n);
@@ -104,14 +108,16 @@ TEST_ON(a_node_says_that_the_first_lease_waits_for_its_probes, struct core *k)
 
     core_app(k)->primary = SITE_NONE;
     at_guard = 7;
+    unread = true;
     assert_false(reports(k, *logged, 0)); /* a standby asks for no lease */
     core_app(k)->config.primary = B;
+    unread = false;
+    assert_false(reports(k, *logged, 0)); /* no probe has ended yet */
     logged->obstacle = OBSTACLE_UNCONFIRMED;
+    unread = no_login = true;
     assert_false(reports(k, *logged, 0));
-    answered = true;
-    assert_true(reports(k, *logged, 0));
     at_guard = 0;
-    answered = false;
+    unread = no_login = false;
 }
 
 /* Power has failed everywhere, the primary stays dead, and coordd is up before PostgreSQL. */
