@@ -21,6 +21,7 @@ struct action {
     bool needs_one_family;    /* the addresses must be all IPv4 or all IPv6: the action replaces one type of record */
     const char *default_step; /* a service without `takeover` gets a step of this name, without keys; NULL: none */
     bool needs_person;        /* the step must have `approve: true` */
+    bool needs_primary;       /* it works only at the primary's site, so the step cannot have `at: others` */
     const char *target;       /* the key that says what the action acts on, which a drill must not share; NULL: none */
     /* May a step with that `target` (NULL: left out) stand in drill-isolated, or in its teardown? The reason follows "step 'NAME' ". NULL: it may. */
     enum status (*sound_in_drill)(const char *target, const char *service, bool teardown, struct error *err);

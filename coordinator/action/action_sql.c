@@ -118,6 +118,7 @@ const struct action action_sql = {
     .with = &record,
     .with_bytes = sizeof(struct sql_keys),
     .help = "Runs a statement at the new primary, and can compare the answer with an expected value.",
+    .needs_primary = true,
     .ready = ready,
     .check = begin,
     .by_hand = by_hand,

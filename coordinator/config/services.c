@@ -174,6 +174,8 @@ static const char *others_refused(const struct service_config *c, const struct r
 {
     if (action_named(step->action)->points_dns)
         return "it would point DNS at a site where nobody writes";
+    if (action_named(step->action)->needs_primary)
+        return "its action works only at the primary";
     if (step->early)
         return "an early step would reach the primary while that still serves";
     if (book != NULL && (stand_down_is(c, book->name) || drill_part_of(book->name) != PART_NONE))

@@ -122,7 +122,9 @@ static void supersede(struct state *s, struct service *svc)
     }
     for (unsigned i = 0; i < op->run_count; i++)
         if (!run_ended(&op->runs[i])) {
-            if (op->runs[i].step == STEP_TAKEOVER && op->runs[i].takeover < TAKEOVER_MAX)
+            /* A later operation would not know of a skip that must keep a step from the other sites. */
+            if (op->runs[i].step == STEP_TAKEOVER && op->runs[i].takeover < TAKEOVER_MAX &&
+                !operation_run_is_elsewhere(op, &op->runs[i]))
                 svc->takeover_owed |= (uint16_t)(1u << op->runs[i].takeover);
             (void)run_move(&op->runs[i], RUN_EV_SKIP);
             op->runs[i].detail = phrase_of(PHRASE_FOR_PROMOTION, "");

@@ -46,14 +46,12 @@ void fsm_step_assign(struct state *s, const struct command *c, struct outcome *o
     struct service *svc = fsm_operation(s, in->operation, o);
     struct step_run *run = svc == NULL ? NULL : run_of(svc, in->run, o);
 
-    if (run == NULL)
+    if (run == NULL || leave_out(s, svc, run))
         return;
     if (in->attempt != run->attempt + 1 || !plan_run_due(svc, &svc->operation, run, s->now_ms)) {
         fsm_refuse(o, "step %s is not due, or another attempt was first", run->name);
         return;
     }
-    if (leave_out(s, svc, run))
-        return;
     if (in->node == 0 || in->node != plan_run_node(s, &svc->operation, run)) {
         fsm_refuse(o, "node %" PRIu64 " is not the executor of %s", in->node, state_site_name(s, run->site));
         return;

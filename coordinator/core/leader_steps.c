@@ -52,11 +52,12 @@ static bool overdue(const struct leader *l, const struct state *s, service_id se
 }
 
 /* An assignment would start the run, or end it as left out. */
-static bool can_go_on(const struct state *s, const struct operation *op, const struct step_run *run)
+static bool can_go_on(const struct state *s, const struct operation *op, const struct step_run *run, int64_t now_ms)
 {
     const struct phrase left_out = plan_run_left_out(s, op, run);
 
-    return phrase_given(&left_out) || state_heard(s, plan_run_node(s, op, run));
+    return phrase_given(&left_out) ||
+           (plan_run_due(&s->services[op->service], op, run, now_ms) && state_heard(s, plan_run_node(s, op, run)));
 }
 
 bool leader_steps_next(const struct leader *l, const struct state *s, service_id service, int64_t now_ms,
@@ -77,7 +78,7 @@ bool leader_steps_next(const struct leader *l, const struct state *s, service_id
             };
             return true;
         }
-        if (plan_run_due(&s->services[service], op, run, now_ms) && can_go_on(s, op, run)) {
+        if (can_go_on(s, op, run, now_ms)) {
             command_clear(out, COMMAND_STEP_ASSIGN);
             out->step_assign =
                 (struct command_step_assign){ op->id, (uint8_t)r, run->attempt + 1, plan_run_node(s, op, run) };

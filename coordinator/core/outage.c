@@ -51,8 +51,19 @@ bool outage_is_of_primary(const struct service *svc, int64_t now_ms)
     return svc->outage.lasts && (svc->outage.site == svc->primary || is_long_unusable(&svc->outage, now_ms));
 }
 
-/* A bit for each open run that points DNS, or that such a run waits for. A step comes only after earlier ones. */
-static uint32_t runs_that_dns_needs(const struct service *svc)
+static bool points_dns(const struct service *svc, const struct step_run *run)
+{
+    return run->step == STEP_TAKEOVER && service_config_step(&svc->config, run->takeover)->points_dns;
+}
+
+static bool serves_clients(const struct service *svc, const struct step_run *run)
+{
+    return run->step != STEP_CHECKPOINT && !operation_run_is_elsewhere(&svc->operation, run);
+}
+
+/* A bit for each open run of that sort, and for each run that such a run waits for. A step comes only after earlier ones. */
+static uint32_t runs_needed_by(const struct service *svc,
+                               bool (*is_of_sort)(const struct service *svc, const struct step_run *run))
 {
     const struct operation *op = &svc->operation;
     uint32_t runs = 0;
@@ -60,8 +71,7 @@ static uint32_t runs_that_dns_needs(const struct service *svc)
     for (unsigned i = op->run_count; i-- > 0;) {
         const struct step_run *run = &op->runs[i];
 
-        if (run->step == STEP_TAKEOVER && !run_ended(run) &&
-            ((runs & 1u << i) != 0 || service_config_step(&svc->config, run->takeover)->points_dns))
+        if (!run_ended(run) && ((runs & 1u << i) != 0 || is_of_sort(svc, run)))
             runs |= 1u << i | plan_run_behind(&svc->config, op, run);
     }
     return runs;
@@ -73,7 +83,7 @@ static bool is_forgotten(const struct state *s, const struct service *svc, const
     const struct operation *op = &svc->operation;
 
     return run_held(run) && op->promoted_ms <= s->now_ms - APPROVAL_MS && plan_run_due(svc, op, run, RUN_HELD_MS) &&
-           (runs_that_dns_needs(svc) & 1u << (run - op->runs)) != 0;
+           (runs_needed_by(svc, points_dns) & 1u << (run - op->runs)) != 0;
 }
 
 /* The primary has moved as planned, but a step that leads the clients there keeps failing, hangs, or waits for a person. */
@@ -84,8 +94,9 @@ static bool switchover_stuck(const struct state *s, const struct service *svc)
     if (op->kind != OPERATION_SWITCHOVER || op->state != OPERATION_PROMOTED)
         return false;
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
-        if (run->step != STEP_CHECKPOINT && run->state == RUN_PENDING &&
-            (run_tries(run) >= (run_held(run) ? 1 : TAKEOVER_ATTEMPTS) || is_forgotten(s, svc, run)))
+        if (run->state == RUN_PENDING &&
+            (run_tries(run) >= (run_held(run) ? 1 : TAKEOVER_ATTEMPTS) || is_forgotten(s, svc, run)) &&
+            (runs_needed_by(svc, serves_clients) & 1u << (run - op->runs)) != 0)
             return true;
     return op->promoted_ms <= s->now_ms - START_MS && !operation_only_checkpoints(op) &&
            verdict_application_fails(s, svc);
@@ -121,7 +132,7 @@ static bool serves_again(const struct state *s, const struct service *svc)
 {
     const struct operation *op = &svc->operation;
 
-    if (op->state == OPERATION_PROMOTED && !operation_only_checkpoints(op))
+    if (op->state == OPERATION_PROMOTED && runs_needed_by(svc, serves_clients) != 0)
         return false;
     if (needs_partner(svc) && (partner_blocks(svc) || !svc->partner.in_sync))
         return false;

@@ -249,11 +249,10 @@ static void add_checks(const struct service *svc, struct operation *op)
     if (svc->config.drills.backup_program[0] != '\0')
         (void)operation_add_run(op, STEP_CHECK_BACKUP, op->to);
     for (uint8_t place = 0; svc->primary != SITE_NONE && place < svc->config.takeover_count; place++) {
-        const struct takeover_step *step = &svc->config.takeover[place];
-        struct step_run *run = operation_add_run(op, STEP_CHECK_STEP, step->at == AT_TARGET ? op->to : svc->primary);
+        struct step_run *run = operation_add_run(op, STEP_CHECK_STEP, op->to);
 
         run->takeover = place;
-        (void)text_copy(run->name, sizeof run->name, step->name);
+        (void)text_copy(run->name, sizeof run->name, service_config_step(&svc->config, place)->name);
     }
 }
 
@@ -571,7 +570,8 @@ node_id plan_run_node(const struct state *s, const struct operation *op, const s
 /* A takeover must not wait for the site that it replaces. A runbook does wait: a person has asked for it at every site. */
 struct phrase plan_run_left_out(const struct state *s, const struct operation *op, const struct step_run *run)
 {
-    if (op->state != OPERATION_PROMOTED || !operation_run_is_elsewhere(op, run))
+    if (op->state != OPERATION_PROMOTED || !operation_run_is_elsewhere(op, run) ||
+        !plan_run_due(&s->services[op->service], op, run, RUN_HELD_MS))
         return (struct phrase){ 0 };
     if (!state_heard(s, plan_run_node(s, op, run)))
         return phrase_of(PHRASE_SITE_AWAY, "");

@@ -75,7 +75,7 @@ bool plan_run_due(const struct service *svc, const struct operation *op, const s
  * servers that must be proven stopped or closed. */
 node_id plan_run_node(const struct state *s, const struct operation *op, const struct step_run *run);
 
-/* Why a run that is due is skipped instead of assigned; empty if it is not. */
+/* Why a run whose turn has come is skipped, even if it pauses or waits for a person; empty if it is not. */
 struct phrase plan_run_left_out(const struct state *s, const struct operation *op, const struct step_run *run);
 
 /* The lease's holder also holds, or last held, the lease of another service that may be serving, or has the partner that one needs. So its machine must stay on. */

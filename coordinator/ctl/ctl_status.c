@@ -126,15 +126,25 @@ static void print_sites(const struct ctl *ctl, const struct json_t *service)
     ctl_table_print(table, ctl, 2);
 }
 
+/* The name of a step of the services file, with its site unless that is the operation's target. */
+static struct ctl_text step_title(const struct json_t *operation, const struct json_t *step)
+{
+    if (ctl_is(step, "site", ctl_word(operation, "to")))
+        return ctl_format("%s", ctl_word(step, "step"));
+    return ctl_format("%s at %s", ctl_word(step, "step"), ctl_word(step, "site"));
+}
+
 void ctl_by_hand(const struct ctl *ctl, const struct json_t *operation)
 {
     const struct json_t *steps = json_look(operation, "steps");
 
-    for (size_t i = 0; i < json_item_count(steps); i++)
-        if (json_look_text(json_item(steps, i), "by_hand") != NULL &&
-            json_item_count(json_look(json_look(json_item(steps, i), "progress"), "after")) == 0)
-            ctl_print(ctl, "  %s by hand: %s\n", ctl_word(json_item(steps, i), "step"),
-                      ctl_word(json_item(steps, i), "by_hand"));
+    for (size_t i = 0; i < json_item_count(steps); i++) {
+        const struct json_t *step = json_item(steps, i);
+
+        if (json_look_text(step, "by_hand") != NULL &&
+            json_item_count(json_look(json_look(step, "progress"), "after")) == 0)
+            ctl_print(ctl, "  %s by hand: %s\n", step_title(operation, step).text, ctl_word(step, "by_hand"));
+    }
 }
 
 /* An open step's output, or what keeps it from beginning; else how its last attempt ended. */

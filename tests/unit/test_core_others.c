@@ -92,15 +92,21 @@ TEST_ON(a_runbook_waits_for_a_site_that_is_away, struct core *k)
     assert_int_equal(core_operation(k)->state, OPERATION_DONE);
 }
 
-TEST_ON(a_check_tries_the_step_at_the_site_that_a_failover_would_leave, struct core *k)
+TEST_ON(nobody_has_to_approve_a_step_at_a_lost_site, struct core *k)
 {
-    const struct step_run *run;
-
     configure(k);
-    assert_accepted(start_runbook(k, drill_part_word(PART_CHECK), B), k);
-    run = operation_run(core_operation(k), STEP_CHECK_STEP, A);
-    assert_non_null(run);
-    assert_string_equal(run->name, "app");
+    core_app(k)->config.takeover[1].approve = true;
+    core_ready_to_follow(k);
+    leader_carry_on(k);
+    assert_int_equal(run_of(k, STEP_APP, A)->state, RUN_SKIPPED);
+}
+
+TEST_ON(the_step_is_not_owed_when_its_operation_gives_way, struct core *k)
+{
+    configure(k);
+    assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    core_begin_failover(k);
+    assert_int_equal(core_app(k)->takeover_owed, 1u << 0 | 1u << 2);
 }
 
 TEST_ON(a_correction_cannot_move_a_running_step_and_looks_at_the_steps_own_site, struct core *k)

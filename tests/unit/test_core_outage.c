@@ -240,6 +240,48 @@ TEST_ON(a_switchover_whose_step_keeps_failing_is_an_outage, struct core *k)
     tell(k, CHAT, NOTICE_RESOLVED, "");
 }
 
+static void fail_at_the_old_site(struct core *k, enum step step)
+{
+    for (unsigned i = 0; i < TAKEOVER_ATTEMPTS; i++) {
+        core_pass(k, 2000);
+        assert_accepted(core_assign(k, step, A) && core_failed(k, step, A), k);
+    }
+}
+
+static void switch_over_with_a_step_at_the_others(struct core *k, unsigned place)
+{
+    core_app(k)->config.takeover[place].at = AT_OTHERS;
+    switch_the_database_over(k);
+    see_writes(k);
+    assert_accepted(core_step(k, STEP_DNS, B), k);
+}
+
+TEST_ON(a_step_that_fails_at_the_old_site_is_no_outage, struct core *k)
+{
+    switch_over_with_a_step_at_the_others(k, 2);
+    assert_accepted(core_step(k, STEP_APP, B), k);
+    fail_at_the_old_site(k, STEP_VERIFY);
+    assert_false(core_app(k)->outage.lasts);
+}
+
+TEST_ON(but_it_is_if_the_new_site_waits_for_it, struct core *k)
+{
+    switch_over_with_a_step_at_the_others(k, 1);
+    fail_at_the_old_site(k, STEP_APP);
+    assert_true(core_app(k)->outage.lasts);
+}
+
+TEST_ON(an_outage_ends_though_a_step_at_the_old_site_is_open, struct core *k)
+{
+    core_app(k)->config.takeover[2].at = AT_OTHERS;
+    core_ready_to_follow(k);
+    see_writes(k);
+    assert_accepted(core_step(k, STEP_DNS, B), k);
+    assert_true(core_app(k)->outage.lasts);
+    assert_accepted(core_step(k, STEP_APP, B), k);
+    assert_false(core_app(k)->outage.lasts);
+}
+
 TEST_ON(a_receiver_keeps_what_it_was_told_when_the_list_changes, struct core *k)
 {
     struct service_config config;

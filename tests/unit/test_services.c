@@ -404,6 +404,13 @@ TEST(a_step_at_the_other_sites_neither_reaches_a_primary_nor_holds_a_takeover_up
         "22:51: step 'c' cannot run at the other sites: this runbook must not reach the primary's site\n");
 }
 
+TEST(a_statement_runs_only_at_the_primary)
+{
+    expect_services("services:\n" PAIR
+                    "      - { at: others, step: a, action: sql, with: { login: l, statement: x } }\n",
+                    "14:15: step 'a' cannot run at the other sites: its action works only at the primary\n");
+}
+
 TEST(a_step_at_the_other_sites_counts_once_for_each)
 {
     char file[2000] = "services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", "") SITE("site-b", "10.0.0.2", "")
