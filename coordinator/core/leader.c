@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/admission.h"
-#include "core/first_lease.h"
 #include "core/gates.h"
 #include "core/leader_steps.h"
 #include "core/plan.h"
@@ -422,13 +421,14 @@ static bool next_takeover(const struct state *s, service_id service, struct comm
     return true;
 }
 
+/* A pause does not end by itself before the first lease: the primary would be closed, and nobody is there to see whether a lease follows. */
 static bool next_pause_over(const struct state *s, service_id service, int64_t now_ms, struct command *out)
 {
     const struct service *svc = &s->services[service];
     enum operation_state state = svc->operation.state;
 
     if (!service_pause_over(svc, now_ms) || state == OPERATION_PREPARING || state == OPERATION_RUNNING ||
-        state == OPERATION_UNDOING || first_lease_objection(s, svc, &svc->config, svc->armed, false) != NULL)
+        state == OPERATION_UNDOING || svc->primary == SITE_NONE)
         return false;
     command_clear(out, COMMAND_SERVICE_SET);
     out->service_set.service = service;

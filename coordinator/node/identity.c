@@ -20,6 +20,11 @@ void identity_on_guard(struct identity *id, uint64_t system, instance_id instanc
     };
 }
 
+void identity_forget_address(struct identity *id)
+{
+    *id = (struct identity){ .system = id->system, .instance = id->instance, .directory = id->directory };
+}
+
 bool identity_is_at_address(const struct identity *id)
 {
     return id->instance != 0 && id->at_address == id->instance;

@@ -24,6 +24,7 @@ struct identity {
 
 void identity_on_probe(struct identity *id, instance_id instance);
 void identity_on_guard(struct identity *id, uint64_t system, instance_id instance, directory_id directory);
+void identity_forget_address(struct identity *id); /* and with it all that probes have found */
 /* The last probe reached the life that the guard named last. Unlike `match`, this ends as soon as another server answers at the address. */
 bool identity_is_at_address(const struct identity *id);
 

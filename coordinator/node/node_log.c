@@ -54,8 +54,22 @@ static void forget_removed_services(struct node *n)
     n->config_version = n->state->config_version;
 }
 
+/* An answer at a former address must not earn a server the first lease. `n->config_version` is still the version before. */
+static void forget_former_addresses(struct node *n)
+{
+    site_id site = n->config_version != n->state->config_version ? node_site(n) : SITE_NONE;
+
+    for (unsigned i = 0; site < SITES_MAX && i < n->state->service_end; i++) {
+        const struct service *svc = &n->state->services[i];
+
+        if (svc->present && svc->primary == SITE_NONE && svc->views[site].unseen_version > n->config_version)
+            identity_forget_address(&n->holder.services[i].identity);
+    }
+}
+
 static void state_changed(struct node *n)
 {
+    forget_former_addresses(n);
     forget_removed_services(n);
     leader_applied(&n->leader, n->state);
     node_wake(n);

@@ -146,6 +146,21 @@ def a_primary_that_the_probes_cannot_log_in_to_is_not_closed_for_its_first_lease
 
 
 @scenario(suite="on-call", timing=QUIET)
+def an_answer_at_a_former_address_earns_no_first_lease(stage: Stage) -> None:
+    lab, witness, standby = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-b")
+    standby.stop()  # the lease waits for it
+    restart_with(stage, add_anew_as_shop(stage))
+    lab.until(lambda: "site-b is seen to be a standby" in witness.service("shop")["summary"], 60, "the wait for the standby")
+    time.sleep(2)  # the probe has reached the server, and the guard was asked since
+    edit(lab.services_file, f"port: {PORT}", f"port: {PORT + 7}", 1)
+    witness.ctl_text("apply", "-f", str(lab.services_file), "--force=address")
+    standby.start()
+    lab.until(lambda: witness.service("shop")["sites"][1]["role"] == "standby", 60, "the standby")
+    time.sleep(2)  # several renewals
+    stage.expect(witness.service("shop")["primary"] is None, f"no lease: {witness.service('shop')['summary']}")
+
+
+@scenario(suite="on-call", timing=QUIET)
 def a_copy_gets_no_first_lease_while_the_primary_is_open(stage: Stage) -> None:
     lab, witness = stage.lab, stage.lab.node("site-c")
     entry, right = start_copy(stage).replace("service: app", "service: shop"), add_anew_as_shop(stage)

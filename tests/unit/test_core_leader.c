@@ -433,10 +433,9 @@ TEST_ON(a_pause_is_ended_when_its_time_is_up, struct core *k)
     core_operation(k)->state = OPERATION_UNDOING;
     assert_false(leader_proposes(k, COMMAND_SERVICE_SET));
     core_operation(k)->state = OPERATION_DONE;
-    core_app(k)->primary = SITE_NONE;
     assert_true(leader_proposes(k, COMMAND_SERVICE_SET));
-    core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].role = ROLE_PRIMARY;
-    assert_false(leader_proposes(k, COMMAND_SERVICE_SET)); /* a rival before the first lease */
+    core_app(k)->primary = SITE_NONE;
+    assert_false(leader_proposes(k, COMMAND_SERVICE_SET)); /* there was no lease yet */
 }
 
 TEST_ON(the_cluster_version_is_moved_when_every_node_knows_a_newer_one, struct core *k)
