@@ -376,7 +376,7 @@ static uint16_t owed_in(const struct service *svc, const struct service_config *
     uint16_t owed = 0;
 
     for (unsigned i = 0; svc->takeover_owed != 0 && i < next->takeover_count; i++)
-        if (!has_ended(svc, next, &next->takeover[i]))
+        if (next->takeover[i].at == AT_TARGET && !has_ended(svc, next, &next->takeover[i]))
             owed |= (uint16_t)(1u << i);
     return owed;
 }

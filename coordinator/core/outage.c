@@ -98,7 +98,7 @@ static bool switchover_stuck(const struct state *s, const struct service *svc)
             (run_tries(run) >= (run_held(run) ? 1 : TAKEOVER_ATTEMPTS) || is_forgotten(s, svc, run)) &&
             (runs_needed_by(svc, serves_clients) & 1u << (run - op->runs)) != 0)
             return true;
-    return op->promoted_ms <= s->now_ms - START_MS && !operation_only_checkpoints(op) &&
+    return op->promoted_ms <= s->now_ms - START_MS && runs_needed_by(svc, serves_clients) != 0 &&
            verdict_application_fails(s, svc);
 }
 

@@ -103,10 +103,17 @@ TEST_ON(nobody_has_to_approve_a_step_at_a_lost_site, struct core *k)
 
 TEST_ON(the_step_is_not_owed_when_its_operation_gives_way, struct core *k)
 {
+    struct service_config config;
+
     configure(k);
     assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
     core_begin_failover(k);
     assert_int_equal(core_app(k)->takeover_owed, 1u << 0 | 1u << 2);
+    core_app(k)->operation.state = OPERATION_ABORTED;
+    config = core_app(k)->config;
+    text_set(config.takeover[1].action, sizeof config.takeover[1].action, "http");
+    assert_accepted(core_configure(k, &config), k);
+    assert_int_equal(core_app(k)->takeover_owed, 1u << 0 | 1u << 2); /* nor when it is corrected */
 }
 
 TEST_ON(a_correction_cannot_move_a_running_step_and_looks_at_the_steps_own_site, struct core *k)

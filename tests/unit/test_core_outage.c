@@ -261,6 +261,9 @@ TEST_ON(a_step_that_fails_at_the_old_site_is_no_outage, struct core *k)
     switch_over_with_a_step_at_the_others(k, 2);
     assert_accepted(core_step(k, STEP_APP, B), k);
     fail_at_the_old_site(k, STEP_VERIFY);
+    core_pass(k, 5 * MINUTE_MS);
+    see_application(k, true);
+    assert_int_equal(core_app(k)->outage.id, 0);
     assert_false(core_app(k)->outage.lasts);
 }
 
