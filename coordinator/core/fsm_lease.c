@@ -151,6 +151,12 @@ void fsm_glass_broken(struct state *s, struct service *svc)
     event_add(s, FACT_GLASS_BROKEN, (service_id)(svc - s->services), svc->lease.site, 0, "");
 }
 
+/* A leader would have ended the lease by now, so there was none; after an expiry, there may have been none. A new primary has had no renewal yet. */
+static bool log_was_away(const struct state *s, const struct service *svc)
+{
+    return svc->mark.lsn != 0 && s->now_ms - svc->renewed_ms > 2 * (int64_t)svc->lease.ttl_ms;
+}
+
 void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_grant *in = &c->grant;
@@ -174,6 +180,8 @@ void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
         fsm_refuse(o, "%s", why);
         return;
     }
+    if (svc->primary != SITE_NONE && !before.enforcing && log_was_away(s, svc))
+        standby_primary_was_open(s, svc);
     follow_server(s, in->service, &before, &in->enforcement);
     s->epoch_counter++;
     svc->primary = in->site;
@@ -197,12 +205,6 @@ static const char *renewal_refused(const struct service *svc, const struct enfor
     if (service_enforced(svc) && changes_directory(&svc->lease.enforcement, report))
         return "the lease is of a server in another directory; it runs out, and a new grant follows";
     return server_refused(svc, report);
-}
-
-/* A leader would have ended the lease by now, so there was none. A new primary has had no renewal yet. */
-static bool log_was_away(const struct state *s, const struct service *svc)
-{
-    return svc->mark.lsn != 0 && s->now_ms - svc->renewed_ms > 2 * (int64_t)svc->lease.ttl_ms;
 }
 
 void fsm_renew(struct state *s, const struct command *c, struct outcome *o)

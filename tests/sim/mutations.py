@@ -382,7 +382,7 @@ BY_MISSED = {
     'late_expiry_hides_the_pause': Mutant(
         'the end of the lease after a pause without a leader counts nothing as missed',
         (
-            ('coordinator/core/fsm_lease.c', '&& log_was_away(s, svc))', '&& false)'),
+            ('coordinator/core/fsm_lease.c', '!svc->lease.enforcement.enforcing && log_was_away(s, svc))', 'false)'),
         )),
     'heard_before_the_glass_is_told': Mutant(
         'a node that returns lets the failover begin before it tells of broken glass',

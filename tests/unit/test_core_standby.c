@@ -418,3 +418,16 @@ TEST_ON(the_time_before_a_renewal_tells_of_broken_glass_counts_as_missed, struct
     assert_accepted(core_ready(k, B, true), k);
     assert_false(core_app(k)->views[B].behind);
 }
+
+/* Seed 500593: the leader was lost after the expiry, and the standby's node forgot its own count in a restart. */
+TEST_ON(a_new_lease_after_a_long_unenforced_time_leaves_the_standby_behind_until_it_streams, struct core *k)
+{
+    k->holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 100 };
+    assert_accepted(b_says(k, true) && core_set(k, SERVICE_PAUSE) && core_renew(k, false) && core_expire(k), k);
+    assert_false(core_app(k)->views[B].behind);
+    core_pass(k, 60000);
+    assert_accepted(core_grant(k, A, false), k);
+    assert_true(core_app(k)->views[B].behind);
+    assert_accepted(b_says(k, true), k);
+    assert_false(core_app(k)->views[B].behind);
+}
