@@ -207,11 +207,13 @@ static void hold_clocks(struct world *w, site_id site, int64_t span_us)
             w->nodes[i]->clock.offset_us -= span_us;
     for (unsigned i = 0; i < w->service_count; i++) {
         struct server *s = &w->services[i].servers[site];
+        /* The order that opens the guard for a new epoch may be on its way, with a sample from before the freeze. */
+        epoch_t epoch = s->service->primary == site ? s->service->epoch : s->guard.epoch;
 
         if (s->process.paused) {
             s->clock.offset_us -= span_us;
-            if (s->guard.epoch > s->service->frozen_epoch)
-                s->service->frozen_epoch = s->guard.epoch;
+            if (epoch > s->service->frozen_epoch)
+                s->service->frozen_epoch = epoch;
         }
     }
 }
