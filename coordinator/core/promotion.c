@@ -191,6 +191,14 @@ static bool holder_was_away(const struct state *s, const struct service *svc)
     return slot < 0 || !s->members[slot].heard || s->members[slot].heard_index > svc->lease.renewed_index;
 }
 
+/* The standby may have stopped receiving before the last renewal, and the log's own count stood still while nobody saw the primary write. */
+static int64_t lacks_since_ms(const struct service *svc, const struct operation *op, site_id standby)
+{
+    int64_t unreceived_ms = svc->views[standby].unreceived_ms;
+
+    return unreceived_ms != 0 && unreceived_ms < op->renewed_ms ? unreceived_ms : op->renewed_ms;
+}
+
 /* A primary that does not enforce its lease, as after a pause, serves the clients at its own site while it is cut off. Nobody sees that, so the standby stays
  * ready. Only the fence tells of those writes, when the site is back. */
 bool promotion_lacks_unleased_writes(const struct state *s, const struct operation *op, const struct step_run *standby)
@@ -202,7 +210,7 @@ bool promotion_lacks_unleased_writes(const struct state *s, const struct operati
         return false;
     if (fence == NULL || fence->state != RUN_DONE || standby == NULL || standby->state != RUN_DONE)
         return false;
-    if (fence->ended_ms - op->renewed_ms <= (int64_t)svc->config.max_lag_ms)
+    if (fence->ended_ms - lacks_since_ms(svc, op, standby->site) <= (int64_t)svc->config.max_lag_ms)
         return false;
     if (!fence->position.known) /* the server has stopped, and only a node that was in contact has told when */
         return holder_was_away(s, svc);

@@ -296,6 +296,15 @@ TEST_ON(writes_without_a_lease_may_be_lost_within_max_lag_seconds, struct core *
     assert_int_equal(candidate_after(k, false, 99000, 200), B);
 }
 
+/* Seed 4347. */
+TEST_ON(those_seconds_count_from_when_the_standby_last_received, struct core *k)
+{
+    core_app(k)->config.max_lag_ms = 100000;
+    assert_int_equal(candidate_after(k, false, 99000, 200), B);
+    core_app(k)->views[B].unreceived_ms = core_operation(k)->renewed_ms - 2000;
+    assert_int_equal(candidate(k), SITE_NONE);
+}
+
 TEST_ON(a_primary_that_wrote_nothing_without_its_lease_is_replaced_however_late, struct core *k)
 {
     assert_int_equal(candidate_after(k, false, 900000, 100), B);
