@@ -43,7 +43,6 @@ const char *first_lease_objection(const struct state *s, const struct service *s
                "coordctl status";
     if (enforces && obstacle_is_doubt(service_own_opinion(s, svc, config->primary)->obstacle))
         return "the server under local: at the primary's site has not answered at that site's address, so it would get "
-               "no "
-               "lease and refuse writes: see coordctl status";
+               "no lease and refuse writes: see coordctl status";
     return NULL;
 }
