@@ -67,7 +67,7 @@ def idle_s() -> float:
 
 class Machine:
     """Decides when the next job starts: at once while the jobs' `cores` fit. Beyond that, up to twice as many, a job starts only after the processors
-    were seen to have half its share idle. So a busy or slow machine gets no more jobs than fit, and jobs that wait for long do not leave a fast one idle."""
+    were seen to have a quarter of its share idle. So a busy or slow machine gets no more jobs than fit, and jobs that wait for long do not leave a fast one idle."""
 
     def __init__(self, cores: int, idle: Callable[[], float] = idle_s) -> None:
         self.cores, self.idle = cores, idle
@@ -82,7 +82,7 @@ class Machine:
         with self.first_in_line, self.ended:
             while not fits(self.cores):
                 before = self.idle()
-                if self.ended.wait_for(lambda: fits(self.cores), LOOK_S) or (fits(2 * self.cores) and self.idle() - before >= job.cores / 2 * LOOK_S):
+                if self.ended.wait_for(lambda: fits(self.cores), LOOK_S) or (fits(2 * self.cores) and self.idle() - before >= job.cores / 4 * LOOK_S):
                     break
             self.running.append(job)
 

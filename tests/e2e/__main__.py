@@ -79,7 +79,7 @@ def tails(work: Path) -> str:
 
 def jobs(suite: str, build: Path, words: list[str]) -> list[side_by_side.Job]:
     wanted = [found for found in ALL if found.suite == suite and all(word in found.name for word in words)]
-    wanted.sort(key=lambda found: found.dns is NameServer)  # those with an emulator take longest
+    wanted.sort(key=lambda found: (found.dns is NameServer, len(found.databases) <= 2))  # those with an emulator or a third server take longest
     if any(found.dns is not NameServer for found in wanted):
         emulators.environment()  # do this first: a scenario's own network cannot fetch packages
     return [side_by_side.Job(f"{suite}: {found.name}", found.name.replace("_", " "),
