@@ -39,6 +39,9 @@ struct action {
      * Called when the configuration is applied, so that a failover is not the first to find out. NULL: always ready. */
     bool (*ready)(const void *with, const struct site_config *here, const struct allowed *allowed,
                   struct allowed_lack *lack);
+    /* Like `ready`, for what this host needs only once the service is at the other site `site`. Lacking that, the step still works while the service is
+     * elsewhere. NULL: it needs nothing of that kind. */
+    bool (*ready_for)(const void *with, const char *site, const struct allowed *allowed, struct allowed_lack *lack);
     /* What a person would type or do in place of the action. `address` is the new site's address, or without `needs_address` its name. NULL: there is no such text. */
     void (*by_hand)(const void *with, const char *address, char *out, size_t capacity_bytes);
     /* Begins an attempt that changes nothing: it asks the provider whether the step would work, and fails with the reason if not. `cancel` ends it.
@@ -55,6 +58,8 @@ extern const struct action *const actions[];
 /* The same as FIELD_WITH's choices (base/field.h). */
 const struct record *const *action_records(void);
 const struct action *action_named(const char *name); /* NULL: there is none */
+/* The sites of the cluster, with action_records(). Borrows `s`. */
+struct site_names action_site_names(const struct state *s);
 
 /* Reads the step's keys into a new struct of the action; the caller frees it. NULL: the keys are invalid. */
 void *action_keys(const struct action *action, const struct takeover_step *step, struct error *err);
@@ -71,7 +76,7 @@ bool action_ready(const struct site_config *here, const struct takeover_step *st
 /* Calls `emit` for each program and secret that the service needs on this host and that the host's file does not list. Passwords are needed for every
  * site, since a node probes them all; the rest only for the node's own site, `own`. */
 typedef void (*action_lack)(void *ctx, const struct service_config *service, const struct allowed_lack *lack);
-void actions_lack(const struct service_config *service, site_id own, const struct allowed *allowed, action_lack emit,
-                  void *ctx);
+void actions_lack(const struct service_config *service, struct site_names names, site_id own,
+                  const struct allowed *allowed, action_lack emit, void *ctx);
 
 #endif

@@ -8,6 +8,8 @@
 #include "io/clock.h"
 #include "io/url.h"
 
+#define SITE_SECRET_MAX_BYTES (2 * NAME_MAX_BYTES)
+
 enum redis_command {
     REDIS_PROMOTE,
     REDIS_PING,
@@ -89,7 +91,8 @@ static const struct field fields[] = {
     FIELD(redis_keys, command, "command", ENUM, .words = commands, .fallback = "promote",
           .help = "promote: Redis stops being a replica and takes writes. ping: Redis answers and has loaded its data. "
                   "flush: deletes every key of the URL's database, and does so again on a retry, so steps that write "
-                  "there must come `after` this step. follow, for `on_leave`: Redis drops its data and becomes a "
+                  "there must come `after` this step. follow, for `on_leave` or `at: others`: Redis drops its data and "
+                  "becomes a "
                   "replica of the Redis at the primary's site, whose URL is in the secret LOGIN-SITE (`redis-site-b`). "
                   "Attempts fail until the replica has the copy."),
     FIELD(redis_keys, login, "login", TEXT, .required = true, .shape = &shape_key, .example = "redis",
@@ -110,6 +113,21 @@ static bool ready(const void *with, const struct site_config *here, const struct
 {
     (void)here;
     return allowed_secret(allowed, ((const struct redis_keys *)with)->login, NULL, lack) != NULL;
+}
+
+/* The secret with the URL that `follow` uses when the service is at `site`. */
+static void secret_of_site(const struct redis_keys *keys, const char *site, char out[SITE_SECRET_MAX_BYTES])
+{
+    text_set(out, SITE_SECRET_MAX_BYTES, "%s-%s", keys->login, site);
+}
+
+static bool ready_for(const void *with, const char *site, const struct allowed *allowed, struct allowed_lack *lack)
+{
+    const struct redis_keys *keys = with;
+    char secret[SITE_SECRET_MAX_BYTES];
+
+    secret_of_site(keys, site, secret);
+    return keys->command != REDIS_FOLLOW || allowed_secret(allowed, secret, NULL, lack) != NULL;
 }
 
 static void by_hand(const void *with, const char *address, char *out, size_t capacity_bytes)
@@ -149,12 +167,12 @@ static void option(struct allowed_program *program, const char *name, const char
 static enum status add_primary(const struct attempt *a, const struct url_login *own, struct allowed_program *program,
                                struct error *err)
 {
-    char secret[2 * NAME_MAX_BYTES];
+    char secret[SITE_SECRET_MAX_BYTES];
     struct url_login primary;
 
     if (text_equal(a->site_name, a->primary_name))
         return error_set(err, STATUS_REFUSED, "%s is the primary's site: its Redis follows no other", a->site_name);
-    text_set(secret, sizeof secret, "%s-%s", ((const struct redis_keys *)a->with)->login, a->primary_name);
+    secret_of_site(a->with, a->primary_name, secret);
     if (login_read(a, secret, &primary, err) == STATUS_OK) {
         deploy_word(program, "%s", primary.host);
         deploy_word(program, "%s", primary.port[0] != '\0' ? primary.port : "6379");
@@ -288,6 +306,7 @@ const struct action action_redis = {
     .help = "Makes the new site's Redis a primary, makes the old site's Redis its replica, waits until Redis answers, "
             "or empties a cache.",
     .ready = ready,
+    .ready_for = ready_for,
     .check = check,
     .by_hand = by_hand,
     .target = "login",

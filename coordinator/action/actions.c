@@ -36,6 +36,21 @@ const struct action *action_named(const char *name)
     return NULL;
 }
 
+static site_id site_of(void *ctx, const char *name)
+{
+    return state_site(ctx, name);
+}
+
+static const char *name_of(void *ctx, site_id site)
+{
+    return state_site_name(ctx, site);
+}
+
+struct site_names action_site_names(const struct state *s)
+{
+    return (struct site_names){ site_of, name_of, (void *)(uintptr_t)s, action_records() };
+}
+
 void *action_keys(const struct action *action, const struct takeover_step *step, struct error *err)
 {
     const char *text = step->with[0] != '\0' ? step->with : "{}";
@@ -87,14 +102,30 @@ bool action_ready(const struct site_config *here, const struct takeover_step *st
     return ready;
 }
 
-void actions_lack(const struct service_config *service, site_id own, const struct allowed *allowed, action_lack emit,
-                  void *ctx)
+static bool ready_for_others(const struct service_config *service, struct site_names names, site_id own,
+                             const struct takeover_step *step, const struct allowed *allowed, struct allowed_lack *lack)
+{
+    const struct action *action = action_named(step->action);
+    void *with = action->ready_for != NULL ? action_keys(action, step, NULL) : NULL;
+    bool ready = true;
+
+    for (uint8_t i = 0; with != NULL && ready && i < service->site_count; i++)
+        ready = service->sites[i].site == own ||
+                action->ready_for(with, names.name(names.ctx, service->sites[i].site), allowed, lack);
+    free(with);
+    return ready;
+}
+
+void actions_lack(const struct service_config *service, struct site_names names, site_id own,
+                  const struct allowed *allowed, action_lack emit, void *ctx)
 {
     const struct site_config *here = service_config_site(service, own);
     struct allowed_lack lack;
 
     for (uint8_t i = 0; here != NULL && i < STEP_PLACES; i++)
-        if (service_config_has_step(service, i) && !action_ready(here, service_config_step(service, i), allowed, &lack))
+        if (service_config_has_step(service, i) &&
+            (!action_ready(here, service_config_step(service, i), allowed, &lack) ||
+             !ready_for_others(service, names, own, service_config_step(service, i), allowed, &lack)))
             emit(ctx, service, &lack);
     for (uint8_t i = 0; here != NULL && i < service->site_count; i++)
         if (service->sites[i].site != own && !fence_programs_listed(&service->sites[i], allowed, &lack))

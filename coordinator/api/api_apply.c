@@ -59,24 +59,9 @@ static void applying_free(struct applying *a)
 
 /* ---- what is applied ---- */
 
-static site_id site_of(void *ctx, const char *name)
-{
-    return state_site(ctx, name);
-}
-
-static const char *site_name(void *ctx, site_id site)
-{
-    return state_site_name(ctx, site);
-}
-
-static struct site_names site_names_of(const struct state *s)
-{
-    return (struct site_names){ site_of, site_name, (void *)(uintptr_t)s, action_records() };
-}
-
 char *api_config_text(const struct state *s, const struct service *only)
 {
-    struct services_context context = { site_names_of(s), NULL };
+    struct services_context context = { action_site_names(s), NULL };
     struct services_config *config = calloc(1, sizeof *config);
     char *yaml;
 
@@ -315,7 +300,7 @@ static void take_file(const struct api_call *c, const struct apply_request *in, 
 {
     const struct state *s = api_state(c->api);
     struct raft_timing raft = { .heartbeat_ms = s->election_ms / 5, .election_ms = s->election_ms }; /* as core/fsm */
-    struct services_context context = { site_names_of(s), &raft };
+    struct services_context context = { action_site_names(s), &raft };
     struct yaml *y = yaml_from_bytes(in->file[0] != '\0' ? in->file : "services.yaml", in->yaml, strlen(in->yaml));
     struct applying *a = calloc(1, sizeof *a);
 

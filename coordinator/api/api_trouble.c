@@ -155,7 +155,8 @@ static void find_lacks(const struct api_node *node, struct lacks *found)
         if (differs && found->count == 0) /* it is said once, and concerns every service */
             on_lack(found, &s->services[i].config, &difference);
         found->services[i] = differs;
-        actions_lack(&s->services[i].config, state_site(s, node->site), node->allowed, on_lack, found);
+        actions_lack(&s->services[i].config, action_site_names(s), state_site(s, node->site), node->allowed, on_lack,
+                     found);
     }
     if (node->machines != NULL)
         machines_lack(node->machines, on_lack, found);

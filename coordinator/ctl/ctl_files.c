@@ -35,6 +35,11 @@ static const char *known_name(void *ctx, site_id site)
     return services_offline_name(&cluster->sites, site);
 }
 
+static struct site_names known_names(struct known_cluster *cluster)
+{
+    return (struct site_names){ known_site, known_name, cluster, action_records() };
+}
+
 static void say_lack(void *y, const struct service_config *service, const struct allowed_lack *lack)
 {
     yaml_error(y, NULL, "service %s: %s; %s", service->name, lack->what, lack->fix);
@@ -47,7 +52,8 @@ static void check_host(struct yaml *y, struct node_config *config, struct known_
 
     text_set(config->allowed.file, sizeof config->allowed.file, "%s", yaml_name(y));
     for (unsigned i = 0; services != NULL && i < services->count; i++)
-        actions_lack(&services->services[i], known_site(cluster, config->site), &config->allowed, say_lack, y);
+        actions_lack(&services->services[i], known_names(cluster), known_site(cluster, config->site), &config->allowed,
+                     say_lack, y);
 }
 
 /* Reads a file as a services file or a node file, depending on its keys. The result holds the file's mistakes. */
@@ -58,8 +64,7 @@ static struct yaml *check_file(const char *path, struct known_cluster *cluster, 
     *kind = "unknown";
     if (yaml_has_key(y, "services")) {
         struct services_config *services = calloc(1, sizeof *services);
-        struct services_context context = { { known_site, known_name, cluster, action_records() },
-                                            cluster->known ? &cluster->raft : NULL };
+        struct services_context context = { known_names(cluster), cluster->known ? &cluster->raft : NULL };
         ASSERT(services != NULL);
         *kind = "services";
         services_read(services, y, &context);

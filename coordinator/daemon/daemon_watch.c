@@ -62,7 +62,7 @@ void daemon_say_missing(struct daemon *d)
         return;
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present && s->services[i].config_version > d->missing_said)
-            actions_lack(&s->services[i].config, own, &d->config->allowed, on_lack, NULL);
+            actions_lack(&s->services[i].config, action_site_names(s), own, &d->config->allowed, on_lack, NULL);
     d->missing_said = s->config_version;
 }
 

@@ -69,6 +69,28 @@ TEST_ON(a_name_that_this_host_does_not_list_is_told_with_the_line_to_add, struct
                      "in its log)");
 }
 
+TEST_ON(a_redis_that_is_to_follow_needs_the_secret_of_each_other_site, struct core *k)
+{
+    static struct allowed allowed = { .secret_count = 2,
+                                      .secrets = { { .name = "redis" }, { .name = "redis-site-b" } } };
+    struct service_config *config = &core_app(k)->config;
+    struct api_node node = { .site = "site-a", .allowed = &allowed };
+    const struct takeover_step follow = { .action = "redis",
+                                          .with = "{\"login\": \"redis\", \"command\": \"follow\"}" };
+    struct api_judgement out;
+
+    core_add_c(k);
+    config->takeover_count = 1;
+    config->takeover[0] = (struct takeover_step){ .action = "redis", .with = "{\"login\": \"redis\"}" };
+    assert_int_equal(api_judge_missing(&k->state, &node, &out), 0);
+    config->runbook_count = 1;
+    config->runbooks[0] = (struct runbook){ .name = "stand-by", .step_count = 1, .steps = { follow } };
+    assert_int_equal(api_judge_missing(&k->state, &node, &out), 1);
+    assert_string_equal(out.summary, "service app: this host lists no secret redis-site-c");
+    allowed.secrets[allowed.secret_count++] = (struct allowed_secret){ .name = "redis-site-c" };
+    assert_int_equal(api_judge_missing(&k->state, &node, &out), 0);
+}
+
 TEST_ON(a_node_whose_file_names_another_site_or_node_is_told, struct core *k)
 {
     static struct allowed allowed = { .file = "node.yaml" };
