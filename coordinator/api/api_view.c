@@ -94,10 +94,14 @@ static struct json_t *view_progress(const struct state *s, const struct operatio
     struct json_t *o = json_make_object(), *after = json_make_array();
     int64_t last_ms = estimate_step_ms(s, op, run);
     uint32_t behind = plan_run_behind(&s->services[op->service].config, op, run);
+    const char *named = "";
 
-    for (unsigned i = 0; i < op->run_count; i++)
-        if (!run_ended(&op->runs[i]) && (behind & 1u << i) != 0)
-            json_append_text(after, op->runs[i].name);
+    for (unsigned i = 0; i < op->run_count; i++) {
+        if (run_ended(&op->runs[i]) || (behind & 1u << i) == 0 || text_equal(named, op->runs[i].name))
+            continue; /* the runs of one step stand together */
+        named = op->runs[i].name;
+        json_append_text(after, named);
+    }
     json_put(o, "after", after);
     json_put_bool(o, "needs_person", run_held(run));
     if (last_ms >= 0)

@@ -14,14 +14,17 @@ static bool same_sort(const struct operation *a, const struct operation *b)
 
 int64_t estimate_step_ms(const struct state *s, const struct operation *op, const struct step_run *run)
 {
-    for (uint32_t back = 1; back <= s->incident_count && back <= INCIDENTS_MAX; back++) {
+    int64_t longest_ms = -1;
+
+    for (uint32_t back = 1; longest_ms < 0 && back <= s->incident_count && back <= INCIDENTS_MAX; back++) {
         const struct operation *earlier = &s->incidents[(s->incident_count - back) % INCIDENTS_MAX];
 
-        for (unsigned i = 0; same_sort(earlier, op) && i < earlier->run_count; i++)
-            if (earlier->runs[i].state == RUN_DONE && text_equal(earlier->runs[i].name, run->name))
-                return earlier->runs[i].ended_ms - earlier->runs[i].assigned_ms;
+        for (const struct step_run *was = earlier->runs; was < earlier->runs + earlier->run_count; was++)
+            if (was->state == RUN_DONE && same_sort(earlier, op) && text_equal(was->name, run->name) &&
+                was->ended_ms - was->assigned_ms > longest_ms)
+                longest_ms = was->ended_ms - was->assigned_ms;
     }
-    return -1;
+    return longest_ms;
 }
 
 struct estimate estimate_of(const struct state *s, const struct operation *op, int64_t now_ms)

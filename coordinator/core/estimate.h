@@ -11,7 +11,7 @@ struct estimate {
     int64_t left_ms; /* along the longest chain of steps, without waits for a person */
 };
 
-/* How long the step took in the last operation of the same sort; -1: not known. */
+/* How long the step took in the last operation of the same sort, at its slowest site; -1: not known. */
 int64_t estimate_step_ms(const struct state *s, const struct operation *op, const struct step_run *run);
 struct estimate estimate_of(const struct state *s, const struct operation *op, int64_t now_ms);
 

@@ -44,10 +44,13 @@ static void add(struct picture *p, const char *name, const char *color, int64_t 
 
 const struct json_t *ctl_step_before(const struct json_t *steps, const struct json_t *step)
 {
+    const struct json_t *last = NULL;
+
     for (size_t i = 0; i < json_item_count(steps) && json_item(steps, i) != step; i++)
-        if (ctl_is(json_item(steps, i), "step", ctl_word(step, "waited_for")))
-            return json_item(steps, i);
-    return NULL;
+        if (ctl_is(json_item(steps, i), "step", ctl_word(step, "waited_for")) &&
+            ctl_number(json_item(steps, i), "ended_ms", 0) >= ctl_number(last, "ended_ms", 0))
+            last = json_item(steps, i);
+    return last;
 }
 
 static void collect(struct picture *p, const struct json_t *record)

@@ -27,7 +27,7 @@ const char *ctl_unchained_field(const struct json_t *move, const char *text);
 
 /* ctl_picture.c: when each step ran, as SVG. */
 void ctl_picture(FILE *out, const struct json_t *record);
-/* The step that this one waited for; NULL: none. */
+/* The step that this one waited for, at the site where it ended last; NULL: none. */
 const struct json_t *ctl_step_before(const struct json_t *steps, const struct json_t *step);
 
 #endif

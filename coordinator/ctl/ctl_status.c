@@ -126,7 +126,7 @@ static void print_sites(const struct ctl *ctl, const struct json_t *service)
     ctl_table_print(table, ctl, 2);
 }
 
-/* The name of a step of the services file, with its site unless that is the operation's target. */
+/* The name of a step, with its site unless that is the operation's target. */
 static struct ctl_text step_title(const struct json_t *operation, const struct json_t *step)
 {
     if (ctl_is(step, "site", ctl_word(operation, "to")))
@@ -215,8 +215,8 @@ static void print_operation(const struct ctl *ctl, const struct json_t *operatio
                                                         ctl_word(step, "node"), attempt.text, time.text, expected.text,
                                                         detail });
         else if (progress != NULL)
-            ctl_table_row(table, (const char *const[]){ ctl_word(step, "step"), failed ? "failed" : state, attempt.text,
-                                                        time.text, expected.text, detail });
+            ctl_table_row(table, (const char *const[]){ step_title(operation, step).text, failed ? "failed" : state,
+                                                        attempt.text, time.text, expected.text, detail });
     }
     print_what_is_left(ctl, operation);
     ctl_table_print(table, ctl, 2);

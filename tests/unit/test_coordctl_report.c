@@ -259,6 +259,15 @@ TEST(a_repeated_step_and_a_pause_are_deviations)
     assert_null(strstr(out, "went as planned"));
 }
 
+TEST(the_critical_path_leads_through_the_site_at_which_a_step_ended_last)
+{
+    make_page("{\"operation\":{\"state\":\"done\",\"steps\":["
+              "{\"step\":\"stop\",\"started_ms\":1000,\"ended_ms\":2000},"
+              "{\"step\":\"stop\",\"started_ms\":1000,\"ended_ms\":8000},"
+              "{\"step\":\"app\",\"started_ms\":8000,\"ended_ms\":9000,\"waited_for\":\"stop\"}]}}");
+    assert_says(out, "stop (7.00 s), then app (1.00 s)");
+}
+
 #define TEARDOWN(step) "{\"operation\":{\"runbook\":\"drill-teardown\",\"steps\":[{\"step\":\"" step "\"}]}}"
 
 TEST(only_the_last_teardown_says_what_is_left_behind)

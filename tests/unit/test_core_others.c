@@ -1,6 +1,8 @@
 /* Steps with `at: others`. In the fixture's takeover `app` becomes such a step, and `verify` waits for it. */
 #include "core_leader_fixture.h"
 
+#include "core/estimate.h"
+
 AROUND_EACH_TEST(leader_setup, core_teardown);
 
 #define STEP_BLOCK ((enum step)(STEP_COUNT + TAKEOVER_MAX))
@@ -42,6 +44,18 @@ TEST_ON(the_step_runs_once_at_each_other_site_and_its_followers_wait_for_all, st
     assert_refused(core_assign(k, STEP_VERIFY, A), k);
     assert_accepted(core_step(k, STEP_APP, C) && core_step(k, STEP_VERIFY, A), k);
     assert_int_equal(core_operation(k)->state, OPERATION_DONE);
+}
+
+TEST_ON(the_step_is_expected_to_take_as_long_as_at_its_slowest_site, struct core *k)
+{
+    core_add_c(k);
+    configure(k);
+    assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0) && core_step(k, STEP_DNS, A), k);
+    assert_accepted(core_step(k, STEP_APP, B) && core_assign(k, STEP_APP, C), k);
+    core_pass(k, 60000);
+    assert_accepted(core_done(k, STEP_APP, C) && core_step(k, STEP_VERIFY, A), k);
+    assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    assert_int_equal(estimate_of(&k->state, core_operation(k), k->now_ms).left_ms / 1000, 60);
 }
 
 TEST_ON(a_failover_leaves_the_lost_site_out_and_still_counts_as_whole, struct core *k)
