@@ -428,6 +428,8 @@ static void judge_service(const struct state *s, service_id service, const struc
     }
     if (svc->primary == SITE_NONE) {
         api_judge_unguarded(s, svc, out);
+        if (service_pause_over(svc, now_ms))
+            text_add(out->summary, sizeof out->summary, "; its pause is overdue, and lasts until the first lease");
         return;
     }
     if (api_judge_withheld(s, svc, promises, out) || judge_promises(s, service, promises, out) ||

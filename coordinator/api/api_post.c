@@ -269,8 +269,9 @@ void api_service_set(const struct api_call *c)
     text_set(set->reason, sizeof set->reason, "%s", in.reason);
     if (change == SERVICE_PAUSE)
         text_set(submission.message, sizeof submission.message,
-                 "%s is paused %s%s: no failover starts, and the lease is not enforced", name,
-                 in.for_ms > 0 ? "for " : "until coordctl resume", in.for_ms > 0 ? text_span(span, in.for_ms) : "");
+                 "%s is paused %s%s%s: no failover starts, and the lease is not enforced", name,
+                 in.for_ms > 0 ? "for " : "until coordctl resume", in.for_ms > 0 ? text_span(span, in.for_ms) : "",
+                 in.for_ms > 0 && svc->primary == SITE_NONE ? ", and at least until its first lease" : "");
     else if (change == SERVICE_ARM && svc->paused)
         text_set(submission.message, sizeof submission.message,
                  "%s is armed, and paused: no failover starts before coordctl resume %s", name, name);

@@ -201,6 +201,17 @@ TEST_ON(the_standby_that_holds_up_the_first_lease_is_named, struct core *k)
     assert_int_equal(judge(k)->health, API_WARNING);
 }
 
+TEST_ON(a_pause_that_outlasts_its_time_for_want_of_a_first_lease_is_told, struct core *k)
+{
+    core_app(k)->primary = SITE_NONE;
+    core_app(k)->lease = (struct lease){ 0 };
+    core_app(k)->paused = true;
+    core_app(k)->paused_until_ms = k->now_ms + 1;
+    assert_null(strstr(judge(k)->summary, "overdue"));
+    core_app(k)->paused_until_ms = k->now_ms;
+    assert_says(judge(k)->summary, "has loaded lease_guard; its pause is overdue, and lasts until the first lease");
+}
+
 static bool put_first(struct core *k, enum mode mode, site_id primary)
 {
     struct command_service_put *put = &core_command(k, COMMAND_SERVICE_PUT)->service_put;

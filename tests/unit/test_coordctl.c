@@ -406,6 +406,15 @@ TEST(no_failover_is_promised_before_arm_or_in_shadow)
     api_fixture_end();
 }
 
+TEST(a_pause_before_the_first_lease_may_outlast_its_time)
+{
+    api_fixture_begin(FIXTURE_EMPTY);
+    assert_int_equal(run_with(yaml, "apply", "-f", "-"), 0);
+    assert_int_equal(run("pause", "--for", "30m"), 0);
+    assert_says(out, "app is paused for 30 min, and at least until its first lease: no failover starts");
+    api_fixture_end();
+}
+
 TEST(a_services_file_is_compared_and_applied)
 {
     char path[128], long_name[160];
