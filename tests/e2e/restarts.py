@@ -52,12 +52,18 @@ def a_server_outlives_the_coordinator_that_is_still_starting_it(stage: Stage) ->
 
 @scenario(profile="region", restarts=True, suite="on-call")
 def a_start_program_that_starts_nothing_is_not_believed(stage: Stage) -> None:
-    node = stage.lab.node("site-a")
+    node, server = stage.lab.node("site-a"), stage.lab.server("site-a")
+    program = node.directory / "start"
+    program.write_text("#!/bin/sh\n", encoding="utf-8")
+    program.chmod(0o755)
     node.kill()
-    edit(node.config_file, f'"{BIN}/pg_ctl"', '"/bin/true"')
+    edit(node.config_file, f'"{BIN}/pg_ctl"', f'"{program}"')
     node.start()
-    kill_postmaster(stage.lab.server("site-a"))
+    kill_postmaster(server)
     node.await_log("no server runs in data_dir", 0, 60)
+    with program.open("a", encoding="utf-8") as file:
+        file.write(f"mv {server.data_dir} {server.data_dir}.gone\n")
+    node.await_log("look whether PostgreSQL runs", 0, 60)
     stage.expect("event=server_started" not in node.log.read_text(encoding="utf-8"), "the log claims no start")
 
 

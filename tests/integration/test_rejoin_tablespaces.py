@@ -117,6 +117,14 @@ class TablespacesTest(Pair):
         self.new.sql("SELECT pg_terminate_backend(%s, 10000)", earlier.info.backend_pid)
         self.assertEqual(self.trial(), "")
 
+    def test_a_trial_has_no_query_compiled_since_that_would_look_like_a_volume_that_hangs(self):
+        self.copy_to_the_standby()
+        self.new.stop()
+        self.new.configure({"jit": "on", "jit_above_cost": "0", "jit_dump_bitcode": "on"})
+        self.new.start()
+        compiled = glob.glob(f"{self.new.data}/*.bc")
+        self.assertEqual((self.trial(), glob.glob(f"{self.new.data}/*.bc")), ("", compiled))
+
     def test_temporary_files_are_not_worth_a_refusal(self):
         self.copy_to_the_standby()
         self.part()
