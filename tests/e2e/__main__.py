@@ -17,7 +17,7 @@ from lab.nameserver import NameServer
 from lab.processes import leave_on_signals
 from lab.sites import Crash, Lab
 from tests import side_by_side
-from tests.e2e import archives, by_hand, changes, clients, coordinators, data_center, databases, disks, drills, failsafe, gray, isolated_drills, machines, members, network, on_call, outages, rejoins, restarts, runbooks, schedules, signs, site_loss, stalls, switchovers, synchronous, three_databases, traffic, upgrade, wrong_servers  # noqa: F401  (they register their scenarios)
+from tests.e2e import archives, by_hand, changes, clients, coordinators, data_center, databases, disks, drills, failsafe, gray, isolated_drills, machines, members, network, on_call, other_sites, outages, rejoins, restarts, runbooks, schedules, signs, site_loss, stalls, switchovers, synchronous, three_databases, traffic, upgrade, wrong_servers  # noqa: F401  (they register their scenarios)
 from tests.e2e.scenario import ALL, Breach, Scenario, Skipped, Stage
 from tests.integration import emulators
 

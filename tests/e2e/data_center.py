@@ -19,6 +19,7 @@ from lab import postgres
 from lab.nameserver import SERVICE_NAME
 from lab.network import APPLICATION_PORT
 from lab.route53 import Route53
+from tests.e2e import redis
 from tests.e2e.isolated_drills import DRILL_NAME
 from tests.e2e.scenario import Skipped, Stage, scenario
 from tests.integration.emulators import environment, free_port
@@ -26,7 +27,6 @@ from tests.integration.fake_receivers import Receivers
 from tests.integration.real_kubernetes import Real, cluster
 
 PLAN = "examples/finaiflow"
-REDIS_PORT = 16379
 DEPLOYMENT = "{{ apiVersion: apps/v1, kind: Deployment, metadata: {{ name: {0} }}, spec: {{ replicas: 2, selector: {{ matchLabels: {{ app: {0} }} }}, " \
              "template: {{ metadata: {{ labels: {{ app: {0} }} }}, spec: {{ containers: [ {{ name: {0}, image: {0} }} ] }} }} }} }}\n"
 MANIFESTS = {"pull-images.yaml": "---\n" + DEPLOYMENT.format("pull-images"),
@@ -77,8 +77,8 @@ class Plan:
     def prepare(self, every_step_asks: bool) -> None:
         lab, dns = self.lab, self.lab.dns
         lab.server("site-a").execute("CREATE TABLE public.users (id int, tenant_id int); GRANT SELECT ON public.users TO app")
-        self.start_redis("site-a", "")
-        self.start_redis("site-b", f"replicaof {lab.a.address} {REDIS_PORT}\n")
+        redis.start(lab, "site-a", None)
+        redis.start(lab, "site-b", "site-a")
         lab.until(lambda: self.redis("site-a", "SET", "session", "alice") == "OK", 30, "Redis at site-a")
         lab.until(lambda: self.redis("site-b", "GET", "session") == "alice", 30, "the session at both sites")
         dns.run("aws s3 mb s3://app-files-backup && echo contract | aws s3 cp - s3://app-files-backup/tenant-1/contract.txt")
@@ -102,16 +102,11 @@ class Plan:
         program.write_text(f"#!/bin/sh\ncd {self.place} && {line}\n", encoding="utf-8")
         program.chmod(0o755)
 
-    def start_redis(self, site: str, more: str) -> None:
-        address, config = self.lab.sites[site].address, self.place / f"{site}.redis"
-        config.write_text(f'bind {address}\nport {REDIS_PORT}\nprotected-mode no\nsave ""\ndir {self.place}\nrepl-diskless-sync-delay 0\n{more}', encoding="utf-8")
-        self.lab.processes.start(f"{site}.redis", ["redis-server", str(config)], self.lab.work / f"log/{site}.redis.log", site=site)
-
     def redis(self, site: str, *words: str) -> str:
-        return subprocess.run(["redis-cli", "-h", self.lab.sites[site].address, "-p", str(REDIS_PORT), *words], capture_output=True, text=True, check=False).stdout.strip()
+        return redis.ask(self.lab, site, *words)
 
     def celery(self, site: str, *words: str) -> list[str]:
-        return [sys.executable, "-c", TASKS, f"redis://{self.lab.sites[site].address}:{REDIS_PORT}/1", *words]
+        return [sys.executable, "-c", TASKS, f"{redis.url(self.lab, site)}/1", *words]
 
     def queue_task(self) -> None:
         subprocess.run(self.celery("site-a", "call", "bill", f'--args=["{self.place}/billed"]'), check=True, stdout=subprocess.DEVNULL)
@@ -133,7 +128,7 @@ class Plan:
         programs = {"restore-files": [str(environment() / "aws"), "s3", "sync", "s3://app-files-backup/", f"{self.place}/files"],
                     **{f"restore-{word}": [str(self.place / "restore"), word, f"{self.place}/restored"] for word in ("fetch", "load")},
                     **{name: [str(self.place / name)] for name in ("register-webhooks", "integration-tests", "newest-backup")}}
-        secrets = {f"redis-{other}": f"redis://{lab.sites[other].address}:{REDIS_PORT}" for other in ("site-a", "site-b")}
+        secrets = {f"redis-{other}": redis.url(lab, other) for other in ("site-a", "site-b")}
         here = "site-a" if site == "site-a" else "site-b"
         secrets |= {"redis": secrets[f"redis-{here}"], "app-database": lab.server(here).conninfo("app", "app"),
                    "mail": f"smtp://127.0.0.1:{self.mail.port}", "chat": self.receivers.secret("plain"), "pager": self.receivers.secret("pagerduty"),
@@ -146,16 +141,8 @@ class Plan:
                                    for one in example["programs"] if one["name"] != "start-postgres"]
             config["local"][0].update(drill_listen=f"{lab.sites[site].address}:15439", drill_user=example["local"][0]["drill_user"])
             config["kubernetes"] = [{**one, "config": f"{self.place}/config", "manifests": f"{self.place}/k8s"} for one in example["kubernetes"]]
-        for one in example["secrets"]:
-            if one["name"] in secrets:
-                file = self.place / f"{node.name}.{one['name']}"
-                file.write_text(secrets[one["name"]] + "\n", encoding="utf-8")
-                file.chmod(0o600)
-                shutil.chown(file, postgres.USER)
-                config.setdefault("secrets", []).append({"name": one["name"], "from": f"file:{file}"})
         node.config_file.write_text(yaml.safe_dump(config), encoding="utf-8")
-        node.kill()
-        node.start()
+        self.stage.restart_with_secrets(node, {one["name"]: secrets[one["name"]] for one in example["secrets"] if one["name"] in secrets})
         lab.until(lambda: node.ctl("status")["cluster"]["leader"], 30, f"{node.name} is back")
 
     def configure(self, every_step_asks: bool) -> None:

@@ -2,14 +2,11 @@
 from __future__ import annotations
 
 import contextlib
-import shutil
 import time
 from typing import Iterator
 
 import yaml
 
-from lab.files import edit
-from lab.postgres import USER
 from tests.e2e.databases import lock_catalog
 from tests.e2e.scenario import Stage, scenario
 from tests.e2e.wrong_servers import QUIET, copy_of, restart_with
@@ -21,16 +18,8 @@ def chat_of(stage: Stage) -> Iterator[list[str]]:
     """Gives the service a chat as its receiver, and yields the messages that arrive there."""
     lab, node = stage.lab, stage.lab.node("site-c")
     with contextlib.closing(Receivers(lab.network.name_server)) as receivers:
-        secret = lab.work / "chat"
-        secret.write_text(receivers.secret("plain") + "\n", encoding="utf-8")
-        secret.chmod(0o600)
-        shutil.chown(secret, USER)
         for one in lab.nodes:
-            config = yaml.safe_load(one.config_file.read_text(encoding="utf-8"))
-            config.setdefault("secrets", []).append({"name": "chat", "from": f"file:{secret}"})
-            one.config_file.write_text(yaml.safe_dump(config), encoding="utf-8")
-            one.kill()
-            one.start()
+            stage.restart_with_secrets(one, {"chat": receivers.secret("plain")})
         services = yaml.safe_load(lab.services_file.read_text(encoding="utf-8"))
         services["services"][0]["notify"] = [{"to": "chat", "every": "2s"}]
         lab.services_file.write_text(yaml.safe_dump(services), encoding="utf-8")
@@ -109,10 +98,7 @@ def people_are_told_of_a_lost_standby_that_the_leader_cannot_give_up(stage: Stag
 def people_are_told_by_another_node_when_the_leader_does_not_reach_them(stage: Stage) -> None:
     lab, node = stage.lab, stage.lab.node("c1")
     with chat_of(stage) as chat:
-        own = shutil.copy2(lab.work / "chat", lab.work / "closed")
-        shutil.chown(own, USER)
-        own.write_text("http://127.0.0.1:9/chat\n", encoding="utf-8")
-        edit(node.config_file, str(lab.work / "chat"), str(own))
+        (node.directory / "chat.secret").write_text("http://127.0.0.1:9/chat\n", encoding="utf-8")
         node.kill()
         since = node.log.stat().st_size
         node.start()

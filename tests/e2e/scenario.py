@@ -2,17 +2,20 @@
 from __future__ import annotations
 
 import queue
+import shutil
 import time
 from dataclasses import dataclass, field
 from itertools import groupby
 from typing import Callable
 
-from lab.coord import CtlError
+import yaml
+
+from lab.coord import CoordNode, CtlError
 from lab.ledger import Count
 from lab.nameserver import NameServer
 from lab.network import SITES
 from lab.observe import Events, Seen
-from lab.postgres import GUARD_CLOSED, psycopg2, template_in
+from lab.postgres import GUARD_CLOSED, USER, psycopg2, template_in
 from lab.processes import LabError
 from lab.sites import DATABASES, NODES, Lab
 
@@ -181,6 +184,18 @@ class Stage:
             self.expect(error.code == 1, f"`coordctl {' '.join(arguments)}` is refused (code {error.code})")
             return f"{error}\n{error.answer}"
         raise Failed(f"expected: `coordctl {' '.join(arguments)}` is refused")
+
+    def restart_with_secrets(self, node: CoordNode, secrets: dict[str, str]) -> None:
+        config = yaml.safe_load(node.config_file.read_text(encoding="utf-8"))
+        for name, value in secrets.items():
+            file = node.directory / f"{name}.secret"
+            file.write_text(value + "\n", encoding="utf-8")
+            file.chmod(0o600)
+            shutil.chown(file, USER)
+            config.setdefault("secrets", []).append({"name": name, "from": f"file:{file}"})
+        node.config_file.write_text(yaml.safe_dump(config), encoding="utf-8")
+        node.kill()
+        node.start()
 
     def restart_nodes(self, sites: tuple[str, ...] = SITES) -> None:
         for site in sites:

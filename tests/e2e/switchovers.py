@@ -59,28 +59,6 @@ def old_primary_goes_on(stage: Stage) -> None:
 
 
 @scenario(restarts=True, rejoins=True)
-def the_old_application_stops_before_the_new_one_starts_unless_its_site_is_lost(stage: Stage) -> None:
-    lab, node = stage.lab, stage.lab.node("site-c")
-    edit(lab.services_file, "      - { step: app, action: run, with: { program: start-app } }",
-         "      - { step: stop, action: run, with: { program: stop-app }, at: others, on_failure: continue }\n"
-         "      - { step: app, action: run, with: { program: start-app }, after: [ stop ] }")
-    node.ctl_text("apply", "-f", str(lab.services_file))
-    stage.expect("stop at site-a, by a1, within 5 min; is left out if that site is lost" in node.ctl_text("plan"), "the plan shows where the step runs")
-    node.ctl_text("switchover", "site-b", "-s", "app", timeout_s=2 * PATIENCE_S)
-    stage.moved()
-    steps = {step["step"]: step for step in node.ctl("report", str(stage.operations()[0]["id"]))["operation"]["steps"]}
-    stage.expect("site-a: application is stopped" in steps["stop"]["detail"] and steps["stop"]["ended_ms"] <= steps["app"]["started_ms"],
-                 "a1 has stopped its application before b1 started the other")
-    await_whole(stage)
-    lab.b.kill()
-    stage.client.await_acks(20, lab.a.address, PATIENCE_S)
-    report = node.ctl("report", str(ended(stage, "site-c")["id"]))
-    stop = next(step for step in report["operation"]["steps"] if step["step"] == "stop")
-    stage.expect(stop["site"] == "site-b" and stop["detail"].startswith("left out"), f"the failover went on: stop at site-b is {stop['detail']}")
-    stage.came_home(lost=None)
-
-
-@scenario(restarts=True, rejoins=True)
 def a_switchover_loses_nothing_and_the_old_primary_follows_without_a_rewind(stage: Stage) -> None:
     lab, node = stage.lab, stage.lab.node("site-c")
     load = lab.server("site-a").start_load()
@@ -285,7 +263,7 @@ def a_planned_move_waits_while_the_application_could_not_follow(stage: Stage) ->
     await_whole(stage, "site-a")
     edit(lab.services_file, "example.test", "unknown.test")
     with lab.services_file.open("a", encoding="utf-8") as file:
-        for name, then in (("first", "retry"), ("optional", "continue"), ("last", "retry")):
+        for name, then in (("first", "retry"), ("optional", "continue"), ("elsewhere", "ask, at: others"), ("last", "retry")):
             file.write(f"      - {{ step: {name}, action: run, on_failure: {then}, with: {{ program: unlisted }} }}\n")
     node.ctl_text("apply", "-f", str(lab.services_file))
     operation = held_up("site-a", "check of dns, first, last: ")
