@@ -2,6 +2,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <string.h>
 
 #include "base/text.h"
 
@@ -52,6 +53,10 @@ const char *allowed_secret(const struct allowed *a, const char *name, const char
         text_set(lack->fix, sizeof lack->fix,
                  "if that is a server of yours, add \"%s\" to `for` of that secret in %s, and restart coordd", host,
                  a->file);
+    } else if (strlen(name) >= NAME_MAX_BYTES) { /* an action has joined it from two names */
+        text_set(lack->what, sizeof lack->what, "no host can list the secret %s", name);
+        text_set(lack->fix, sizeof lack->fix, "a name has at most %d characters: shorten the step's `login`",
+                 NAME_MAX_BYTES - 1);
     } else {
         text_set(lack->what, sizeof lack->what, "this host lists no secret %s", name);
         text_set(lack->fix, sizeof lack->fix,

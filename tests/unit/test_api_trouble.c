@@ -89,6 +89,13 @@ TEST_ON(a_redis_that_is_to_follow_needs_the_secret_of_each_other_site, struct co
     assert_string_equal(out.summary, "service app: this host lists no secret redis-site-c");
     allowed.secrets[allowed.secret_count++] = (struct allowed_secret){ .name = "redis-site-c" };
     assert_int_equal(api_judge_missing(&k->state, &node, &out), 0);
+
+    allowed.secrets[allowed.secret_count++] = (struct allowed_secret){ .name = "the-redis-of-all-sessions" };
+    config->runbooks[0].steps[0] =
+        (struct takeover_step){ .action = "redis",
+                                .with = "{\"login\": \"the-redis-of-all-sessions\", \"command\": \"follow\"}" };
+    assert_int_equal(api_judge_missing(&k->state, &node, &out), 1);
+    assert_says(out.way_out, "a name has at most 31 characters: shorten the step's `login`");
 }
 
 TEST_ON(a_node_whose_file_names_another_site_or_node_is_told, struct core *k)
