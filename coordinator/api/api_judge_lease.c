@@ -196,8 +196,9 @@ void api_judge_unguarded(const struct state *s, const struct service *svc, struc
                 "%s: %s gets its first lease when %s is seen to be a standby%s",
                 service_enforced(svc) ? "the configured primary is closed" : "not guarded yet", site,
                 state_site_name(s, standby),
-                svc->paused && svc->armed && svc->config.mode != MODE_SHADOW ? "; its pause cannot end before that"
-                                                                             : "");
+                svc->paused && svc->armed && svc->config.mode != MODE_SHADOW && !service_pause_over(svc, s->now_ms)
+                    ? "; its pause cannot end before that"
+                    : "");
         api_way_out(out,
                     "start coordd and the standby at %s, or, if it has no server, take it out of the service's sites",
                     state_site_name(s, standby));

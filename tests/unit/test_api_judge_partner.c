@@ -197,6 +197,8 @@ TEST_ON(the_standby_that_holds_up_the_first_lease_is_named, struct core *k)
                 "the configured primary is closed: site-a gets its first lease when site-b is seen to be a standby");
     core_app(k)->paused = true;
     assert_says(judge(k)->summary, "its pause cannot end before that");
+    core_app(k)->paused_until_ms = k->state.now_ms;
+    assert_says(judge(k)->summary, "to be a standby; its pause is overdue");
     core_app(k)->paused = core_app(k)->armed = false;
     assert_int_equal(judge(k)->health, API_WARNING);
 }
