@@ -56,7 +56,7 @@ def add_redis(stage: Stage, receivers: Receivers) -> None:
         stage.restart_with_secrets(node, secrets)
         lab.await_leader()
     page = (lab.source / "docs/steps.md").read_text(encoding="utf-8")
-    steps = re.search(r"takeover:\n(.*action: redis.*\n.*\n)", page)[1].replace("retry: 10s", "retry: 3s")
+    steps = re.search(r"takeover:\n(.*action: redis.*\n.*\n)", page)[1]
     steps += "    - { step: sign, action: person, with: { does: sign here }, at: others, on_failure: continue, approve: true }\n"
     steps += "    - { step: tell, action: notify, with: { to: hook, kind: webhook, text: left }, at: others, on_failure: continue, after: [ sign ] }\n"
     lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8") + textwrap.indent(steps, "  "), encoding="utf-8")
@@ -64,7 +64,7 @@ def add_redis(stage: Stage, receivers: Receivers) -> None:
     lab.await_ready(PATIENCE_S)
 
 
-@scenario(**THREE)
+@scenario(**THREE, profile="region", timing={"hold_down": "0s"})  # a node that counts as silent for a moment is left out for good
 def redis_at_a_third_site_follows_a_switchover_and_a_failover(stage: Stage) -> None:
     lab, node = stage.lab, stage.lab.node("site-c")
     with contextlib.closing(Receivers()) as receivers:
@@ -76,6 +76,8 @@ def redis_at_a_third_site_follows_a_switchover_and_a_failover(stage: Stage) -> N
         stage.moved(PATIENCE_S)
     stage.counts(lost=0)
     redis_follows(stage, "site-b", "site-a", "site-d")
+    steps = node.ctl("report", str(stage.operations()[0]["id"]))["operation"]["steps"]
+    stage.expect([step["state"] for step in steps if step["step"] == "follow"] == ["done", "done"], "both steps have seen their copy complete")
     ids = {message["id"] for message in receivers.signed}
     stage.expect(len(ids) == 2, f"a receiver can tell the two sites' messages apart: {sorted(ids)}")
     await_whole(stage, "site-a")
