@@ -404,6 +404,28 @@ static bool lost_after_move(const struct service *svc)
            (verdict_counts_down(&svc->views[svc->primary]) || !lease_live(&svc->lease));
 }
 
+static void say_promote_needs_force(const struct operation *op, struct api_judgement *out)
+{
+    if (op->state == OPERATION_PROMOTED && strstr(out->way_out, "coordctl promote") != NULL)
+        text_add(out->way_out, sizeof out->way_out,
+                 " (operation %" PRIu64 " is open, so promote needs --force=operation)", op->id);
+}
+
+/* The first write after a promotion has failed, and the server's own node knows why. To skip the step would send the clients to a server that takes no writes. */
+static void judge_first_write(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const struct step_run *canary = operation_run(&svc->operation, STEP_CANARY, SITE_NONE);
+
+    if (canary == NULL || run_ended(canary) || !phrase_given(&canary->detail) ||
+        !service_site_heard(s, svc, svc->primary))
+        return;
+    if (is_a_standby(s, svc))
+        api_judge_in_recovery(s, svc, out);
+    else if (!api_judge_server(s, svc, out))
+        return;
+    say_promote_needs_force(&svc->operation, out);
+}
+
 static void judge_service(const struct state *s, service_id service, const struct api_promises *promises,
                           int64_t now_ms, struct api_judgement *out)
 {
@@ -421,6 +443,8 @@ static void judge_service(const struct state *s, service_id service, const struc
         judge_operation(s, &svc->operation, out);
         if (svc->operation.state == OPERATION_PREPARING)
             judge_logins(s, svc, out);
+        if (svc->operation.state == OPERATION_PROMOTED)
+            judge_first_write(s, svc, out);
         if (promises->leaderless)
             api_way_out(out, "this node knows no leader, so that may be old: run coordctl status at another node, or "
                              "start coordinators until a majority runs");
@@ -439,9 +463,7 @@ static void judge_service(const struct state *s, service_id service, const struc
         return;
     if (!api_judge_server(s, svc, out))
         judge_primary(s, &promises->links, service, now_ms, out);
-    if (svc->operation.state == OPERATION_PROMOTED && strstr(out->way_out, "coordctl promote") != NULL)
-        text_add(out->way_out, sizeof out->way_out,
-                 " (operation %" PRIu64 " is open, so promote needs --force=operation)", svc->operation.id);
+    say_promote_needs_force(&svc->operation, out);
     if (service_switches_off(svc, svc->primary) && !svc->config.accept_vm_pause &&
         strstr(out->way_out, "coordctl promote") != NULL)
         text_add(out->way_out, sizeof out->way_out, "; before you promote, see that the old server is off");

@@ -4,7 +4,7 @@
 #include "base/text.h"
 #include "core/gates.h"
 #include "core/partner.h"
-#include "tests/sim/simnode.h"
+#include "tests/sim/status_check.h"
 
 /* numbers that the log does not give away before it hears of this one: docs/safety.md, What remains */
 #define BY_HAND 10
@@ -71,7 +71,8 @@ static bool promotion_is_over(const struct service *svc, const struct server *s)
 {
     return !operation_active(&svc->operation) ||
            (svc->operation.state == OPERATION_PROMOTED &&
-            (s->wal.timeline >= svc->mark.newest_timeline || svc->views[s->site].executor != svc->lease.holder));
+            (status_says(s->service, "is still a standby") || s->wal.timeline >= svc->mark.newest_timeline ||
+             svc->views[s->site].executor != svc->lease.holder));
 }
 
 /* `pg_ctl promote` at the primary's site, as status or the failed step advises: its node is lost, or the server was started without lease_guard and is a standby

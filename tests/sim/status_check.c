@@ -2,6 +2,8 @@
  * nodes. If a node still says ok when it has had time to notice them, the primary is lost for good. */
 #include "tests/sim/status_check.h"
 
+#include <string.h>
+
 #include "base/text.h"
 #include "tests/sim/faults_internal.h"
 
@@ -40,6 +42,13 @@ static struct api_judgement best_status(const struct world_service *ws)
         }
     }
     return best;
+}
+
+bool status_says(const struct world_service *ws, const char *words)
+{
+    struct api_judgement said = best_status(ws);
+
+    return strstr(said.summary, words) != NULL;
 }
 
 static void run_a_second(struct world *w)

@@ -417,6 +417,38 @@ TEST_ON(a_third_site_is_offered_when_the_new_primary_dies_before_its_first_write
     assert_says(judge(k)->way_out, "; or coordctl promote SITE -s app --force=operation");
 }
 
+static void promote_b_and_lose_its_lease(struct core *k)
+{
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B) && core_step(k, STEP_PROMOTE, B) && core_assign(k, STEP_CANARY, B), k);
+    assert_accepted(core_expire_alone(k), k);
+}
+
+TEST_ON(a_new_primary_that_is_a_standby_again_is_named_in_place_of_its_first_write, struct core *k)
+{
+    promote_b_and_lose_its_lease(k);
+    assert_says(judge(k)->summary, "waits for"); /* its node's opinion may be from before the promotion */
+    assert_accepted(core_failed(k, STEP_CANARY, B), k);
+    assert_says(judge(k)->summary, "primary site-b is still a standby");
+    assert_says(judge(k)->way_out, "SELECT pg_promote() at site-b");
+    assert_says(judge(k)->way_out, "promote needs --force=operation");
+    core_pass(k, 1000);
+    assert_accepted(core_assign(k, STEP_CANARY, B), k);
+    assert_says(judge(k)->way_out, "SELECT pg_promote() at site-b");
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_says(judge(k)->way_out, "coordctl skip");
+}
+
+TEST_ON(so_is_one_that_gets_no_lease, struct core *k)
+{
+    promote_b_and_lose_its_lease(k);
+    assert_accepted(core_failed(k, STEP_CANARY, B), k);
+    core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].obstacle = OBSTACLE_LACKS;
+    assert_says(judge(k)->summary, "it lacks writes that were acknowledged");
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_says(judge(k)->way_out, "start coordd");
+}
+
 TEST_ON(a_move_that_the_recovered_log_ends_with_hides_no_other_primary, struct core *k)
 {
     core_ready_to_promote(k);
