@@ -511,7 +511,9 @@ uint32_t gates_check(const struct state *s, service_id service, site_id target, 
 
 uint32_t gates_check_approval(const struct state *s, const struct operation *proposal)
 {
-    return gates_check(s, proposal->service, proposal->to, OPERATION_PROMOTE, 0, s->now_ms) & ~(1u << GATE_OPERATION);
+    const struct question q = about_move(s, proposal->service, proposal->to, OPERATION_PROMOTE, s->now_ms);
+
+    return ask(&q, (GATES_OF_SERVICES - GATES_OF_FAILOVERS - (1u << GATE_OPERATION)) | 1u << GATE_VM_PAUSE);
 }
 
 /* Of two sites that are blocked: the partner, or else the one that has received WAL for longer. */

@@ -57,7 +57,8 @@ struct sentence gates_words(uint32_t gates);
 /* The gates that say no to moving `service` to `target` at display time now_ms. A gate in `overrides` says yes if it may be overridden. */
 uint32_t gates_check(const struct state *s, service_id service, site_id target, enum operation_kind kind,
                      uint32_t overrides, int64_t now_ms);
-/* Things may have changed since the proposal: the gates that would stop a promotion by hand now stop its approval. */
+/* Things may have changed since the proposal: the gates that would stop a promotion by hand now stop its approval. So does vm_pause: whoever approves
+ * has not been told that the proof now rests on the old primary's clock. */
 uint32_t gates_check_approval(const struct state *s, const struct operation *proposal);
 /* Where a failover would go: the other site with the fewest gates in its way; of equals the one that likely holds more, else the first configured.
  * SITE_NONE: there is no other site. */

@@ -188,6 +188,20 @@ TEST_ON(an_approval_asks_the_gates_again, struct core *k)
     assert_false(core_proven(k)); /* what was enforced before the pause is not known any more */
 }
 
+/* An accusation may lapse without ending the proposal, and the renewals of that time may give the partner up. */
+TEST_ON(a_proposal_that_has_lost_its_partner_is_not_approved_on_a_clock_alone, struct core *k)
+{
+    core_app(k)->config.accept_vm_pause = false;
+    core_app(k)->config.replication = REPLICATION_DEGRADABLE;
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    propose(k);
+    core_app(k)->partner.in_sync = false;
+    assert_refused(core_approve(k), k);
+    core_expect_reason(k, "gate vm_pause");
+    core_app(k)->partner.in_sync = true;
+    assert_accepted(core_approve(k), k);
+}
+
 TEST_ON(a_withdrawn_proposal_is_kept_as_an_incident, struct core *k)
 {
     propose(k);
