@@ -404,6 +404,13 @@ static bool lost_after_move(const struct service *svc)
            (verdict_counts_down(&svc->views[svc->primary]) || !lease_live(&svc->lease));
 }
 
+/* A move by hand switches nothing off, and takes the end of the lease as proof even if the service has no accept_vm_pause. */
+static bool promotion_would_trust_a_clock(const struct state *s, const struct service *svc)
+{
+    return !svc->config.accept_vm_pause &&
+           (service_switches_off(svc, svc->primary) || (!svc->partner.in_sync && !state_heard(s, svc->lease.holder)));
+}
+
 static void say_promote_needs_force(const struct operation *op, struct api_judgement *out)
 {
     if (op->state == OPERATION_PROMOTED && strstr(out->way_out, "coordctl promote") != NULL)
@@ -464,8 +471,7 @@ static void judge_service(const struct state *s, service_id service, const struc
     if (!api_judge_server(s, svc, out))
         judge_primary(s, &promises->links, service, now_ms, out);
     say_promote_needs_force(&svc->operation, out);
-    if (service_switches_off(svc, svc->primary) && !svc->config.accept_vm_pause &&
-        strstr(out->way_out, "coordctl promote") != NULL)
+    if (promotion_would_trust_a_clock(s, svc) && strstr(out->way_out, "coordctl promote") != NULL)
         text_add(out->way_out, sizeof out->way_out, "; before you promote, see that the old server is off");
     if (out->health != API_CRITICAL)
         judge_logins(s, svc, out);

@@ -315,6 +315,18 @@ TEST_ON(a_promotion_in_place_of_a_switch_off_is_not_advised_plainly, struct core
                         "coordctl promote site-b -s app; before you promote, see that the old server is off");
 }
 
+TEST_ON(nor_is_one_that_only_the_clock_of_a_lost_machine_would_prove, struct core *k)
+{
+    core_lose_a(k);
+    assert_null(strstr(judge(k)->way_out, "old server is off"));
+    core_app(k)->config.accept_vm_pause = false;
+    assert_string_equal(judge(k)->way_out,
+                        "coordctl promote site-b -s app; before you promote, see that the old server is off");
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    assert_says(judge(k)->way_out, "coordctl promote");
+    assert_null(strstr(judge(k)->way_out, "old server is off"));
+}
+
 TEST_ON(the_advice_about_a_rival_depends_on_who_serves, struct core *k)
 {
     core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)] =
