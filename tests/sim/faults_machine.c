@@ -191,13 +191,12 @@ void faults_freeze_the_last_lease(struct world *w)
     faults_later(w, UNDO_NET, 0, 8000);
 }
 
-static bool all_wait_for_partners(const struct world *w, site_id site)
+static bool any_accepts_vm_pause(const struct world *w, site_id site)
 {
     for (const struct world_service *ws = w->services; ws < w->services + w->service_count; ws++)
-        if (ws->primary == site &&
-            !(ws->in_sync && !world_service(ws)->config.accept_vm_pause && ws->servers[site].partner.required))
-            return false;
-    return true;
+        if (ws->primary == site && world_service(ws)->config.accept_vm_pause)
+            return true;
+    return false;
 }
 
 static void hold_clocks(struct world *w, site_id site, int64_t span_us)
@@ -229,12 +228,12 @@ static void stall_a_standby(struct world *w, site_id primary)
     faults_later(w, UNDO_SERVER_PAUSE, faults_server_number(s), 8000);
 }
 
-/* A synchronous service needs no clock for its proof. So its primary may wake at any point of the failover, with a guard that is still open. */
+/* Without accept_vm_pause no failover may rest on the primary's clock. So the primary may wake at any point of it, with a guard that is still open. */
 void faults_freeze_for_long(struct world *w)
 {
     site_id site = faults_primary_site(w);
 
-    if (stands_still(w, site) || !all_wait_for_partners(w, site))
+    if (stands_still(w, site) || any_accepts_vm_pause(w, site))
         return;
     sim_note(w->sim, "site %u is frozen, with its clocks", site);
     site_pause(w, site, true);

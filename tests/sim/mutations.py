@@ -153,6 +153,16 @@ BY_SEEDS = {
             ('coordinator/core/gates.c', 'return svc->paused;', 'return false;'),
             ('coordinator/core/gates.c', 'return !q->svc->armed;', 'return false;'),
         )),
+    'vm_pause_not_feared': Mutant(
+        "a failover rests on the old primary's clock, although nobody has accepted that",
+        (
+            ('coordinator/core/gates.c', 'return !q->svc->config.accept_vm_pause &&', 'return false &&'),
+        )),
+    'machine_not_awaited': Mutant(
+        'a failover does not wait until the machine is off',
+        (
+            ('coordinator/core/promotion.c', 'if (waits_for_the_machine(svc, op)) {', 'if (0 && waits_for_the_machine(svc, op)) {'),
+        )),
     'shadow_moves': Mutant(
         'a service in mode shadow is moved all the same',
         (

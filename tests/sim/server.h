@@ -66,10 +66,11 @@ struct server {
     bool application; /* it was started here, and starts again with its host */
     /* The log has a report of the break-glass. Before that, the person who used it is responsible for what follows. */
     bool glass_known;
-    bool sealed;       /* of a stopped one: fencing/lease_guard/seal.h */
-    bool unguarded;    /* no lease_guard answers in this life */
-    bool ended;        /* in order, by a switchover: it has written nothing since */
-    bool half_written; /* its node is making it a standby, or was interrupted at that */
+    epoch_t risked_epoch; /* its clock was frozen in this epoch, and a promotion has trusted that clock */
+    bool sealed;          /* of a stopped one: fencing/lease_guard/seal.h */
+    bool unguarded;       /* no lease_guard answers in this life */
+    bool ended;           /* in order, by a switchover: it has written nothing since */
+    bool half_written;    /* its node is making it a standby, or was interrupted at that */
     struct guard_rules guard;
     struct partner_rules partner;
     struct partner_slot slot;

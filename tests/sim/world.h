@@ -84,9 +84,8 @@ struct world_service {
     uint64_t promoted_count;
     epoch_t expired_epoch; /* the last epoch that expired under an enforcing guard; a sighting clears it */
     epoch_t ended_epoch;   /* the last epoch that was fenced, or that a person vouched for */
-    epoch_t
-        frozen_epoch; /* the last epoch whose guard may outlast its lease: it then passes canaries, which need no partner */
-    struct holding told; /* the furthest position that a primary has reported to the log */
+    epoch_t frozen_epoch;  /* the last epoch whose guard may outlast its lease */
+    struct holding told;   /* the furthest position that a primary has reported to the log */
     struct wal
         owed; /* the primary's last acknowledged write. It outlives that server's disk, and a move that may lose nothing. Lsn 0: none */
     bool glass_broken;     /* break-glass was used since the last promotion */

@@ -31,10 +31,10 @@ static site_id rightful(const struct world_service *ws)
     return ws->primary == SITE_NONE ? ws->home : ws->primary;
 }
 
-/* What a person has overridden is theirs to answer for. */
+/* What a person has overridden is theirs to answer for: the guard, or the doubt about its clock. */
 static bool overridden(const struct server *s)
 {
-    return s->guard.break_glass && !s->glass_known;
+    return (s->guard.break_glass && !s->glass_known) || (s->guard.epoch != 0 && s->guard.epoch <= s->risked_epoch);
 }
 
 void world_changed(struct world_service *ws)
@@ -222,8 +222,23 @@ static void follow_ends(struct world_service *ws, const struct service *svc, con
         ws->ended_epoch = svc->lease.epoch;
 }
 
+/* An expiry proves nothing about a guest that was frozen with its clock. So only a person, or a machine that was read as off, lets a promotion rest on it. */
+static void check_clock_is_trusted(struct world_service *ws, const struct service *svc)
+{
+    const struct operation *op = &svc->operation;
+    const struct step_run *off = operation_run(op, STEP_SWITCH_OFF, SITE_NONE);
+
+    if (op->kind == OPERATION_FAILOVER && !svc->config.accept_vm_pause && (off == NULL || off->state != RUN_DONE))
+        sim_fail(ws->world->sim, "service %u fails over by the clock of site %u alone, and nobody has accepted that",
+                 ws->number, ws->primary);
+    if (ws->frozen_epoch == ws->epoch)
+        ws->servers[ws->primary].risked_epoch = ws->epoch;
+}
+
 static void check_promotion(struct world_service *ws, const struct service *svc)
 {
+    if (svc->operation.certificate == CERT_EXPIRED)
+        check_clock_is_trusted(ws, svc);
     if (ws->lossless && svc->operation.certificate == CERT_ACK_FENCE)
         ws->servers[ws->primary].inherited_lsn = ws->servers[svc->primary].wal.lsn;
     else if (ws->ended_epoch != ws->epoch && ws->expired_epoch != ws->epoch)
@@ -317,6 +332,7 @@ static void follow_service(struct world_service *ws, const struct state *s, uint
         check_wait(ws, s, svc);
     for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++)
         proven = proven || (certificate_rows[k].giver != GIVER_PERSON &&
+                            !(k == CERT_EXPIRED && svc->lease.epoch == ws->frozen_epoch) &&
                             certificate_counts(&svc->proof, (enum certificate_kind)k, &svc->lease));
     ws->ttl_ms = svc->lease.ttl_ms;
     ws->enforced = svc->lease.enforcement.enforcing;
