@@ -134,6 +134,12 @@ void api_way_out(struct api_judgement *out, const char *format, ...) __attribute
 /* True: the gates that ask how the site is doing would let a failover go there. */
 bool api_standby_ready(const struct state *s, service_id service, site_id site);
 
+/* api_judge_operation.c: what an open move or runbook waits for. */
+void api_judge_operation(const struct state *s, const struct operation *op, struct api_judgement *out);
+void api_judge_runbook(const struct state *s, const struct operation *op, struct api_judgement *out);
+/* If the way out is a promotion by hand, appends what that needs first. */
+void api_qualify_promote(const struct state *s, const struct service *svc, struct api_judgement *out);
+
 /* api_majority.c */
 /* True: without site `lost`, the voters that are heard now could elect no leader. `why` says so, with the repair. */
 bool api_no_majority(const struct state *s, const struct links *links, site_id lost, char *why, size_t capacity);
@@ -295,7 +301,8 @@ bool api_move_is_doubted(const struct state *s, const struct service *svc);
 bool api_judge_rival(const struct state *s, const struct service *svc, struct api_judgement *out);
 /* Another node hands the renewals on, so the lease looks healthy. But the holder can report nothing, and do no step. */
 void api_judge_unheard_holder(const struct state *s, const struct service *svc, struct api_judgement *out);
-/* The primary's server is a standby. */
+/* The primary's server is a standby: the first says whether, the second what to do. */
+bool api_primary_is_a_standby(const struct state *s, const struct service *svc);
 void api_judge_in_recovery(const struct state *s, const struct service *svc, struct api_judgement *out);
 /* This node's server takes writes under broken glass. */
 void api_judge_glass(const struct state *s, const struct service *svc, const struct api_promises *promises,

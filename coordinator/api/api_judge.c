@@ -4,7 +4,6 @@
 #include "base/text.h"
 #include "core/gates.h"
 #include "core/partner.h"
-#include "core/plan.h"
 #include "core/stand_down.h"
 #include "core/verdict.h"
 
@@ -47,36 +46,6 @@ bool api_standby_ready(const struct state *s, service_id service, site_id site)
     return (gates_check(s, service, site, OPERATION_FAILOVER, 0, 0) & asked) == 0;
 }
 
-static void judge_operation(const struct state *s, const struct operation *op, struct api_judgement *out)
-{
-    const struct service *svc = &s->services[op->service];
-    struct plan_wait wait;
-
-    plan_wait(s, op, &wait);
-    out->health = op->state == OPERATION_PREPARING || operation_only_checkpoints(op) ? API_WARNING : API_CRITICAL;
-    if (op->state == OPERATION_PREPARING || operation_only_follows(op))
-        text_set(out->summary, sizeof out->summary, "%s takes writes; ",
-                 state_site_name(s, op->state == OPERATION_PREPARING ? op->from : op->to));
-    if (op->state == OPERATION_UNDOING) /* it may wait for hours, for a standby that is lost */
-        text_set(out->summary, sizeof out->summary,
-                 "primary %s %s, and no failover can start: ", state_site_name(s, svc->primary),
-                 verdict_writes(s, svc) && lease_live(&svc->lease) && !partner_blocks(svc) ? "takes writes"
-                                                                                           : "is not seen to write");
-    text_add(out->summary, sizeof out->summary, "%s from %s to %s (operation %" PRIu64 ", %s) waits for %s",
-             operation_kind_word(op->kind), state_site_name(s, op->from), state_site_name(s, op->to), op->id,
-             operation_state_word(op->state), phrase_given(&wait.what) ? phrase_say(wait.what).text : "its next step");
-    if (wait.way_out[0] != '\0')
-        api_way_out(out, "%s", wait.way_out);
-    else
-        api_way_out(out, "coordctl report %" PRIu64, op->id);
-    if (op->state != OPERATION_PROMOTED || !verdict_counts_down(&svc->views[op->to]))
-        return;
-    text_add(out->summary, sizeof out->summary, "; %s is down too, and no failover starts", state_site_name(s, op->to));
-    if (svc->config.site_count > 2 && strstr(out->way_out, "coordctl promote") == NULL)
-        text_add(out->way_out, sizeof out->way_out, "; or coordctl promote SITE -s %s --force=operation",
-                 svc->config.name);
-}
-
 /* The reason of the first gate that blocks a failover. */
 static void gate_in_words(const struct state *s, service_id service, site_id target, int64_t now_ms, char *out,
                           size_t capacity)
@@ -95,18 +64,6 @@ static bool no_failover(const struct state *s, const struct links *links, servic
         return api_no_majority(s, links, s->services[service].primary, why, capacity);
     gate_in_words(s, service, target, now_ms, why, capacity);
     return true;
-}
-
-/* The primary's own node sees a standby: an operation was aborted before pg_promote, or the server was restarted as one. A person must promote it, or another site.
- * With an obstacle the guard may be missing, and the promoted server would write without a lease. */
-static bool is_a_standby(const struct state *s, const struct service *svc)
-{
-    const struct opinion *own = service_own_opinion(s, svc, svc->primary);
-    /* The role and the last renewal may date from before a promotion; and with a wrong address the probes see another server than the guard. */
-    bool confirmed = own->canary == CANARY_REFUSED && svc->lease.enforcement.holding.in_recovery;
-
-    return (!lease_live(&svc->lease) || confirmed) && !service_site_lost(s, svc, svc->primary) &&
-           own->role == ROLE_STANDBY && own->obstacle == OBSTACLE_NONE;
 }
 
 /* `coordctl resume` ends all that blocks a failover: a pause, and the lockout after the last one. It does not end the wait after an abort, and
@@ -218,7 +175,7 @@ static void judge_primary(const struct state *s, const struct links *links, serv
     char why[GATE_TEXT_MAX_BYTES], span[TEXT_SPAN_MAX_BYTES];
 
     gate_in_words(s, service, target, now_ms, why, sizeof why);
-    if (is_a_standby(s, svc)) {
+    if (api_primary_is_a_standby(s, svc)) {
         api_judge_in_recovery(s, svc, out);
     } else if (verdict_counts_down(&svc->views[svc->primary])) {
         judge_lost(s, service, target, now_ms, why, out);
@@ -404,35 +361,6 @@ static bool lost_after_move(const struct service *svc)
            (verdict_counts_down(&svc->views[svc->primary]) || !lease_live(&svc->lease));
 }
 
-/* A move by hand switches nothing off, and takes the end of the lease as proof even if the service has no accept_vm_pause. */
-static bool promotion_would_trust_a_clock(const struct state *s, const struct service *svc)
-{
-    return !svc->config.accept_vm_pause &&
-           (service_switches_off(svc, svc->primary) || (!svc->partner.in_sync && !state_heard(s, svc->lease.holder)));
-}
-
-static void say_promote_needs_force(const struct operation *op, struct api_judgement *out)
-{
-    if (op->state == OPERATION_PROMOTED && strstr(out->way_out, "coordctl promote") != NULL)
-        text_add(out->way_out, sizeof out->way_out,
-                 " (operation %" PRIu64 " is open, so promote needs --force=operation)", op->id);
-}
-
-/* The first write after a promotion has failed, and the server's own node knows why. To skip the step would send the clients to a server that takes no writes. */
-static void judge_first_write(const struct state *s, const struct service *svc, struct api_judgement *out)
-{
-    const struct step_run *canary = operation_run(&svc->operation, STEP_CANARY, SITE_NONE);
-
-    if (canary == NULL || run_ended(canary) || !phrase_given(&canary->detail) ||
-        !service_site_heard(s, svc, svc->primary))
-        return;
-    if (is_a_standby(s, svc))
-        api_judge_in_recovery(s, svc, out);
-    else if (!api_judge_server(s, svc, out))
-        return;
-    say_promote_needs_force(&svc->operation, out);
-}
-
 static void judge_service(const struct state *s, service_id service, const struct api_promises *promises,
                           int64_t now_ms, struct api_judgement *out)
 {
@@ -447,11 +375,9 @@ static void judge_service(const struct state *s, service_id service, const struc
     }
     if (operation_active(&svc->operation) && svc->operation.state != OPERATION_WORKING &&
         !operation_only_checkpoints(&svc->operation) && !lost_after_move(svc) && !api_move_is_doubted(s, svc)) {
-        judge_operation(s, &svc->operation, out);
+        api_judge_operation(s, &svc->operation, out);
         if (svc->operation.state == OPERATION_PREPARING)
             judge_logins(s, svc, out);
-        if (svc->operation.state == OPERATION_PROMOTED)
-            judge_first_write(s, svc, out);
         if (promises->leaderless)
             api_way_out(out, "this node knows no leader, so that may be old: run coordctl status at another node, or "
                              "start coordinators until a majority runs");
@@ -464,15 +390,14 @@ static void judge_service(const struct state *s, service_id service, const struc
         return;
     }
     if (api_judge_withheld(s, svc, promises, out) || judge_promises(s, service, promises, out) ||
-        api_judge_rival(s, svc, out) || (!is_a_standby(s, svc) && api_judge_refusal(s, svc, promises, out)) ||
+        api_judge_rival(s, svc, out) ||
+        (!api_primary_is_a_standby(s, svc) && api_judge_refusal(s, svc, promises, out)) ||
         judge_unattended(s, svc, promises, out) || judge_silence(s, service, promises, now_ms, out) ||
         judge_address(s, service, now_ms, out))
         return;
     if (!api_judge_server(s, svc, out))
         judge_primary(s, &promises->links, service, now_ms, out);
-    say_promote_needs_force(&svc->operation, out);
-    if (promotion_would_trust_a_clock(s, svc) && strstr(out->way_out, "coordctl promote") != NULL)
-        text_add(out->way_out, sizeof out->way_out, "; before you promote, see that the old server is off");
+    api_qualify_promote(s, svc, out);
     if (out->health != API_CRITICAL)
         judge_logins(s, svc, out);
     if (out->health == API_OK)
@@ -497,17 +422,6 @@ static void judge_service(const struct state *s, service_id service, const struc
                     : svc->armed && svc->paused ? "when the work that needed the pause is done, "
                                                 : "",
                     svc->armed ? "resume" : "arm", svc->config.name);
-}
-
-/* A runbook moves nothing, so every other problem is shown before it. */
-static void judge_runbook(const struct state *s, const struct operation *op, struct api_judgement *out)
-{
-    struct plan_wait wait;
-
-    plan_wait(s, op, &wait);
-    api_say(out, API_WARNING, "runbook %s (operation %" PRIu64 ") waits for %s", op->runbook, op->id,
-            phrase_given(&wait.what) ? phrase_say(wait.what).text : "its next step");
-    api_way_out(out, "%s", wait.way_out);
 }
 
 static void judge_left_sites(const struct state *s, service_id service, struct api_judgement *out)
@@ -557,10 +471,10 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
     memset(out, 0, sizeof *out);
     judge_service(s, service, promises, now_ms, out);
     if (out->health != API_CRITICAL && operation_only_checkpoints(&s->services[service].operation))
-        judge_operation(s, &s->services[service].operation, out);
+        api_judge_operation(s, &s->services[service].operation, out);
     api_judge_partner(s, &s->services[service], promises, out);
     if (out->health == API_OK && s->services[service].operation.state == OPERATION_WORKING)
-        judge_runbook(s, &s->services[service].operation, out);
+        api_judge_runbook(s, &s->services[service].operation, out);
     if (out->health == API_OK)
         api_judge_probes(s, service, now_ms, out);
     if (out->health == API_OK)

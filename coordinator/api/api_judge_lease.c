@@ -226,6 +226,18 @@ void api_judge_unguarded(const struct state *s, const struct service *svc, struc
         api_way_out(out, "%s", phrase_say(phrase_of_obstacle(obstacle, site)).text);
 }
 
+/* The primary's own node sees a standby: an operation was aborted before pg_promote, or the server was restarted as one. A person must promote it, or another site.
+ * With an obstacle the guard may be missing, and the promoted server would write without a lease. */
+bool api_primary_is_a_standby(const struct state *s, const struct service *svc)
+{
+    const struct opinion *own = service_own_opinion(s, svc, svc->primary);
+    /* The role and the last renewal may date from before a promotion; and with a wrong address the probes see another server than the guard. */
+    bool confirmed = own->canary == CANARY_REFUSED && svc->lease.enforcement.holding.in_recovery;
+
+    return (!lease_live(&svc->lease) || confirmed) && !service_site_lost(s, svc, svc->primary) &&
+           own->role == ROLE_STANDBY && own->obstacle == OBSTACLE_NONE;
+}
+
 void api_judge_in_recovery(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     const char *primary = state_site_name(s, svc->primary);

@@ -1,0 +1,94 @@
+/* What status says while an operation is open, and what it adds wherever it advises a promotion by hand. */
+#include "api/api_internal.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "core/partner.h"
+#include "core/plan.h"
+#include "core/verdict.h"
+
+/* A move by hand switches nothing off, and takes the end of the lease as proof even if the service has no accept_vm_pause. */
+static bool promotion_would_trust_a_clock(const struct state *s, const struct service *svc)
+{
+    return !svc->config.accept_vm_pause &&
+           (service_switches_off(svc, svc->primary) || (!svc->partner.in_sync && !state_heard(s, svc->lease.holder)));
+}
+
+static void say_promote_needs_force(const struct operation *op, struct api_judgement *out)
+{
+    if (op->state == OPERATION_PROMOTED && strstr(out->way_out, "coordctl promote") != NULL)
+        text_add(out->way_out, sizeof out->way_out,
+                 " (operation %" PRIu64 " is open, so promote needs --force=operation)", op->id);
+}
+
+void api_qualify_promote(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    say_promote_needs_force(&svc->operation, out);
+    if (promotion_would_trust_a_clock(s, svc) && strstr(out->way_out, "coordctl promote") != NULL)
+        text_add(out->way_out, sizeof out->way_out, "; before you promote, see that the old server is off");
+}
+
+static void judge_wait(const struct state *s, const struct operation *op, struct api_judgement *out)
+{
+    const struct service *svc = &s->services[op->service];
+    struct plan_wait wait;
+
+    plan_wait(s, op, &wait);
+    out->health = op->state == OPERATION_PREPARING || operation_only_checkpoints(op) ? API_WARNING : API_CRITICAL;
+    if (op->state == OPERATION_PREPARING || operation_only_follows(op))
+        text_set(out->summary, sizeof out->summary, "%s takes writes; ",
+                 state_site_name(s, op->state == OPERATION_PREPARING ? op->from : op->to));
+    if (op->state == OPERATION_UNDOING) /* it may wait for hours, for a standby that is lost */
+        text_set(out->summary, sizeof out->summary,
+                 "primary %s %s, and no failover can start: ", state_site_name(s, svc->primary),
+                 verdict_writes(s, svc) && lease_live(&svc->lease) && !partner_blocks(svc) ? "takes writes"
+                                                                                           : "is not seen to write");
+    text_add(out->summary, sizeof out->summary, "%s from %s to %s (operation %" PRIu64 ", %s) waits for %s",
+             operation_kind_word(op->kind), state_site_name(s, op->from), state_site_name(s, op->to), op->id,
+             operation_state_word(op->state), phrase_given(&wait.what) ? phrase_say(wait.what).text : "its next step");
+    if (wait.way_out[0] != '\0')
+        api_way_out(out, "%s", wait.way_out);
+    else
+        api_way_out(out, "coordctl report %" PRIu64, op->id);
+    if (op->state != OPERATION_PROMOTED || !verdict_counts_down(&svc->views[op->to]))
+        return;
+    text_add(out->summary, sizeof out->summary, "; %s is down too, and no failover starts", state_site_name(s, op->to));
+    if (svc->config.site_count > 2 && strstr(out->way_out, "coordctl promote") == NULL)
+        text_add(out->way_out, sizeof out->way_out, "; or coordctl promote SITE -s %s --force=operation",
+                 svc->config.name);
+}
+
+/* The first write after a promotion has failed, and the server's own node knows why. To skip the step would send the clients to a server that takes no writes. */
+static void judge_first_write(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const struct step_run *canary = operation_run(&svc->operation, STEP_CANARY, SITE_NONE);
+
+    if (canary == NULL || run_ended(canary) || !phrase_given(&canary->detail) ||
+        !service_site_heard(s, svc, svc->primary))
+        return;
+    if (api_primary_is_a_standby(s, svc))
+        api_judge_in_recovery(s, svc, out);
+    else if (!api_judge_server(s, svc, out))
+        return;
+    say_promote_needs_force(&svc->operation, out);
+}
+
+void api_judge_operation(const struct state *s, const struct operation *op, struct api_judgement *out)
+{
+    judge_wait(s, op, out);
+    if (op->state == OPERATION_PROMOTED)
+        judge_first_write(s, &s->services[op->service], out);
+}
+
+/* A runbook moves nothing, so every other problem is shown before it. */
+void api_judge_runbook(const struct state *s, const struct operation *op, struct api_judgement *out)
+{
+    struct plan_wait wait;
+
+    plan_wait(s, op, &wait);
+    api_say(out, API_WARNING, "runbook %s (operation %" PRIu64 ") waits for %s", op->runbook, op->id,
+            phrase_given(&wait.what) ? phrase_say(wait.what).text : "its next step");
+    api_way_out(out, "%s", wait.way_out);
+}
