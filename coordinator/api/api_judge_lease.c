@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "core/first_lease.h"
 #include "core/plan.h"
+#include "core/promotion.h"
 #include "core/rival.h"
 #include "core/standby.h"
 #include "core/verdict.h"
@@ -128,7 +129,7 @@ void api_judge_ended_lease(const struct state *s, const struct service *svc, str
         api_say(out, API_CRITICAL, "%s: the lease of %s (epoch %" PRIu64 ") is %s, and no new one is granted yet",
                 writes_without_lease(svc), primary, svc->lease.epoch, lease_state_word(svc->lease.state));
         api_way_to_lease(s, svc->primary, out);
-        if (service_server_unproven(s, svc))
+        if (service_server_unproven(s, svc) || promotion_holder_may_wake(svc, view->executor))
             text_add(
                 out->way_out, sizeof out->way_out,
                 "; if its data directory was replaced: make sure that the old server has stopped, coordctl pause %s, "

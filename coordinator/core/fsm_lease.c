@@ -77,13 +77,16 @@ static const char *others_are_standbys(const struct state *s, const struct servi
 /* Another node of the site asks for the lease, perhaps for another server. The end of the new lease would prove nothing about the last holder's server. That
  * holder may not know that its lease has ended, and go on by promises of a node that is no longer an executor. Or its server may enforce nothing (bypass,
  * break-glass), or have written after the expiry. So this grant needs the same proof as a promotion. */
-static const char *other_holder(const struct service *svc, node_id asks)
+static const char *other_holder(const struct service *svc, const struct command_grant *in)
 {
-    if (svc->lease.holder != asks && service_promises_may_run(svc))
+    if (svc->lease.holder != in->node && service_promises_may_run(svc))
         return "the last holder may go on by promises: another site's node says when they are over";
-    if (service_holder_unproven(svc, asks))
+    if (service_holder_unproven(svc, in->node))
         return "another node held the lease, and nothing proves that its server is closed: make sure of it, then "
                "pause, wait for the lease, and resume";
+    if (promotion_holder_may_wake(svc, in->node) && changes_directory(&svc->lease.enforcement, &in->enforcement))
+        return "the last lease is of another server, which may be a paused guest: switch it off, then pause, wait for "
+               "the lease, and resume";
     return NULL;
 }
 
@@ -103,7 +106,7 @@ static const char *other_directory(const struct state *s, const struct service *
 
 static const char *grant_refused(const struct state *s, const struct service *svc, const struct command_grant *in)
 {
-    const char *other = service_lease_predates_recovery(s, svc) ? NULL : other_holder(svc, in->node);
+    const char *other = service_lease_predates_recovery(s, svc) ? NULL : other_holder(svc, in);
     const char *server = server_refused(svc, &in->enforcement), *directory = other_directory(s, svc, in);
 
     if (in->site >= SITES_MAX || service_config_site(&svc->config, in->site) == NULL)

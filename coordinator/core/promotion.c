@@ -14,6 +14,11 @@ bool promotion_needs_machine_off(const struct service *svc)
     return !svc->config.accept_vm_pause && certificate_rests_on_clocks(&svc->proof, &svc->lease);
 }
 
+bool promotion_holder_may_wake(const struct service *svc, node_id asks)
+{
+    return asks != svc->lease.holder && promotion_needs_machine_off(svc) && !partner_required(svc);
+}
+
 static bool waits_for_the_machine(const struct service *svc, const struct operation *op)
 {
     const struct step_run *off = operation_run(op, STEP_SWITCH_OFF, SITE_NONE);

@@ -141,6 +141,21 @@ TEST_ON(a_server_that_may_write_for_ever_is_left_behind_only_in_a_pause, struct 
     assert_true(core_event_says(k, EVENT_ALARM, "Make sure that the previous server has stopped"));
 }
 
+TEST_ON(so_is_one_on_another_machine_that_may_only_be_paused, struct core *k)
+{
+    struct command_grant grant = { APP, A, 15, core_app(k)->lease.epoch, core_app(k)->lease.enforcement };
+
+    core_app(k)->config.accept_vm_pause = false;
+    k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
+    assert_accepted(core_expire(k) && core_executor(k, A, 15), k);
+    grant.enforcement.instance++;
+    grant.enforcement.directory = 9;
+    core_command(k, COMMAND_GRANT)->grant = grant;
+    assert_refused(core_apply(k), k);
+    core_expect_reason(k, "may be a paused guest");
+    assert_accepted(core_grant(k, A, true), k); /* for the same server */
+}
+
 TEST_ON(so_is_one_that_wrote_after_its_lease, struct core *k)
 {
     assert_accepted(core_expire(k), k);
