@@ -12,21 +12,21 @@
 /* A move by hand switches nothing off, and takes the end of the lease as proof even if the service has no accept_vm_pause. */
 static bool promotion_would_trust_a_clock(const struct state *s, const struct service *svc)
 {
-    return !svc->config.accept_vm_pause &&
-           (service_switches_off(svc, svc->primary) || (!svc->partner.in_sync && !state_heard(s, svc->lease.holder)));
-}
+    bool partner_can_fence =
+        svc->partner.in_sync && api_standby_ready(s, (service_id)(svc - s->services), svc->partner.site);
 
-static void say_promote_needs_force(const struct operation *op, struct api_judgement *out)
-{
-    if (op->state == OPERATION_PROMOTED && strstr(out->way_out, "coordctl promote") != NULL)
-        text_add(out->way_out, sizeof out->way_out,
-                 " (operation %" PRIu64 " is open, so promote needs --force=operation)", op->id);
+    return !svc->config.accept_vm_pause &&
+           (service_switches_off(svc, svc->primary) || (!partner_can_fence && !state_heard(s, svc->lease.holder)));
 }
 
 void api_qualify_promote(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
-    say_promote_needs_force(&svc->operation, out);
-    if (promotion_would_trust_a_clock(s, svc) && strstr(out->way_out, "coordctl promote") != NULL)
+    if (strstr(out->way_out, "coordctl promote") == NULL)
+        return;
+    if (svc->operation.state == OPERATION_PROMOTED && strstr(out->way_out, "--force=operation") == NULL)
+        text_add(out->way_out, sizeof out->way_out,
+                 " (operation %" PRIu64 " is open, so promote needs --force=operation)", svc->operation.id);
+    if (promotion_would_trust_a_clock(s, svc))
         text_add(out->way_out, sizeof out->way_out, "; before you promote, see that the old server is off");
 }
 
@@ -68,11 +68,12 @@ static void judge_first_write(const struct state *s, const struct service *svc, 
     if (canary == NULL || run_ended(canary) || !phrase_given(&canary->detail) ||
         !service_site_heard(s, svc, svc->primary))
         return;
+    if (api_judge_rival(s, svc, out))
+        return;
     if (api_primary_is_a_standby(s, svc))
         api_judge_in_recovery(s, svc, out);
-    else if (!api_judge_server(s, svc, out))
-        return;
-    say_promote_needs_force(&svc->operation, out);
+    else if (!lease_live(&svc->lease))
+        (void)api_judge_server(s, svc, out);
 }
 
 void api_judge_operation(const struct state *s, const struct operation *op, struct api_judgement *out)
@@ -80,6 +81,7 @@ void api_judge_operation(const struct state *s, const struct operation *op, stru
     judge_wait(s, op, out);
     if (op->state == OPERATION_PROMOTED)
         judge_first_write(s, &s->services[op->service], out);
+    api_qualify_promote(s, &s->services[op->service], out);
 }
 
 /* A runbook moves nothing, so every other problem is shown before it. */

@@ -139,15 +139,15 @@ static void wait_for_approval(const struct state *s, const struct operation *op,
     uint32_t no = gates_check_approval(s, op);
 
     out->what = phrase_of(PHRASE_WAIT_APPROVAL, "%s", gates_reason(s, op->service, op->to, no, s->now_ms).facts);
-    if (no == 0)
+    if (no == 0) {
         text_set(out->way_out, sizeof out->way_out, "coordctl approve %" PRIu64 ", or coordctl abort %" PRIu64, op->id,
                  op->id);
-    else
-        text_set(out->way_out, sizeof out->way_out,
-                 "mend that, then coordctl approve %" PRIu64 "; or coordctl abort %" PRIu64
-                 ", then coordctl promote %s -s %s",
-                 op->id, op->id, state_site_name(s, gates_best_target(s, op->service, s->now_ms)),
-                 s->services[op->service].config.name);
+        return;
+    }
+    if (((no >> GATE_VM_PAUSE) & 1u) == 0) /* that is mended in the services file, which cannot change now */
+        text_set(out->way_out, sizeof out->way_out, "mend that, then coordctl approve %" PRIu64 "; or ", op->id);
+    text_add(out->way_out, sizeof out->way_out, "coordctl abort %" PRIu64 ", then coordctl promote %s -s %s", op->id,
+             state_site_name(s, gates_best_target(s, op->service, s->now_ms)), s->services[op->service].config.name);
 }
 
 static void wait_for_proof(const struct state *s, const struct operation *op, struct plan_wait *out)

@@ -325,6 +325,30 @@ TEST_ON(nor_is_one_that_only_the_clock_of_a_lost_machine_would_prove, struct cor
     core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
     assert_says(judge(k)->way_out, "coordctl promote");
     assert_null(strstr(judge(k)->way_out, "old server is off"));
+    core_add_c(k);
+    k->state.members[state_member_slot(&k->state, NODE_B)].heard = false;
+    assert_says(judge(k)->way_out,
+                "coordctl promote site-c -s app; before you promote, see that the old server is off");
+}
+
+/* The services file cannot be changed while the proposal stands. */
+TEST_ON(nor_is_the_one_that_replaces_an_approval, struct core *k)
+{
+    core_app(k)->config.mode = MODE_PROPOSE;
+    core_begin_failover(k);
+    core_app(k)->config.accept_vm_pause = false;
+    assert_null(strstr(judge(k)->way_out, "coordctl approve"));
+    assert_says(judge(k)->way_out,
+                "then coordctl promote site-b -s app; before you promote, see that the old server is off");
+}
+
+TEST_ON(a_node_beside_another_server_than_a_paused_guest_has_its_way_out, struct core *k)
+{
+    k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
+    assert_accepted(core_expire(k) && core_executor(k, A, 15), k);
+    assert_null(strstr(judge(k)->way_out, "coordctl pause"));
+    core_app(k)->config.accept_vm_pause = false;
+    assert_says(judge(k)->way_out, "make sure that the old server has stopped, coordctl pause app");
 }
 
 TEST_ON(the_advice_about_a_rival_depends_on_who_serves, struct core *k)
@@ -459,6 +483,27 @@ TEST_ON(so_is_one_that_gets_no_lease, struct core *k)
     assert_says(judge(k)->summary, "it lacks writes that were acknowledged");
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_says(judge(k)->way_out, "start coordd");
+}
+
+TEST_ON(a_first_write_that_fails_stays_critical_beside_a_lesser_doubt, struct core *k)
+{
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B) && core_step(k, STEP_PROMOTE, B) && core_assign(k, STEP_CANARY, B), k);
+    assert_accepted(core_failed(k, STEP_CANARY, B), k);
+    core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].obstacle = OBSTACLE_OTHER_SERVICE;
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_says(judge(k)->summary, "waits for");
+}
+
+TEST_ON(no_server_is_to_be_promoted_by_hand_beside_one_that_takes_writes, struct core *k)
+{
+    promote_b_and_lose_its_lease(k);
+    assert_accepted(core_failed(k, STEP_CANARY, B) && core_heard(k, NODE_A, true), k);
+    core_app(k)->views[A].opinions[state_member_slot(&k->state, NODE_A)] =
+        (struct opinion){ .word = OPINION_UP, .role = ROLE_PRIMARY, .obstacle = OBSTACLE_OPEN };
+    assert_accepted(core_pass_in_log(k, 1), k);
+    assert_says(judge(k)->summary, "site-a takes writes without a lease");
+    assert_null(strstr(judge(k)->way_out, "pg_promote"));
 }
 
 TEST_ON(a_move_that_the_recovered_log_ends_with_hides_no_other_primary, struct core *k)
