@@ -34,7 +34,9 @@ static site_id rightful(const struct world_service *ws)
 /* What a person has overridden is theirs to answer for: the guard, or the doubt about its clock. */
 static bool overridden(const struct server *s)
 {
-    return (s->guard.break_glass && !s->glass_known) || (s->guard.epoch != 0 && s->guard.epoch <= s->risked_epoch);
+    if (s->guard.break_glass)
+        return !s->glass_known;
+    return !s->guard.bypass && s->guard.epoch != 0 && s->guard.epoch <= s->risked_epoch;
 }
 
 void world_changed(struct world_service *ws)
@@ -237,7 +239,7 @@ static void check_clock_is_trusted(struct world_service *ws, const struct servic
 
 static void check_promotion(struct world_service *ws, const struct service *svc)
 {
-    if (svc->operation.certificate == CERT_EXPIRED)
+    if (svc->operation.certificate == CERT_EXPIRED && ws->ended_epoch != ws->epoch)
         check_clock_is_trusted(ws, svc);
     if (ws->lossless && svc->operation.certificate == CERT_ACK_FENCE)
         ws->servers[ws->primary].inherited_lsn = ws->servers[svc->primary].wal.lsn;
@@ -379,6 +381,8 @@ static void on_renewed(struct world_service *ws, instance_id instance)
         if (s->guard.instance != instance)
             continue;
         s->renewed_us = server_now_us(s);
+        if (!s->process.paused) /* the leader counts anew, and the guard's clock runs again */
+            ws->frozen_epoch = 0;
         if (s->guard.break_glass) {
             s->glass_known = true;
             world_changed(ws);
