@@ -47,3 +47,23 @@ def a_standby_that_lacks_more_than_max_lag_is_not_ready(stage: Stage) -> None:
     send(signal.SIGCONT, lab.b.frozen)
     lab.await_ready()
     stage.nothing_moved()
+
+
+@scenario(suite="on-call")
+def a_new_primary_that_is_a_standby_again_before_its_first_write_is_told(stage: Stage) -> None:
+    """The step `canary` waits because of a setting. Whoever mends that starts the server without lease_guard once, so its seal makes it a standby."""
+    lab, node, server = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-b")
+    server.execute("ALTER SYSTEM SET default_transaction_read_only = on")
+    server.execute("SELECT pg_reload_conf()")
+    lab.a.kill()
+    lab.until(lambda: "coordctl skip" in node.service()["way_out"] and not server.in_recovery(), 60, "the move waits for its first write")
+    server.stop()
+    server.start_without_waiting("-c", "shared_preload_libraries=")
+    server.await_running()
+    server.execute("ALTER SYSTEM RESET default_transaction_read_only")
+    server.stop()
+    server.start()
+    lab.until(lambda: "SELECT pg_promote() at site-b" in node.service()["way_out"], 60, "status advises a promotion by hand")
+    server.execute("SELECT pg_promote()")
+    stage.moved(60)
+    stage.counts(lost=0)
