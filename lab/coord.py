@@ -3,9 +3,12 @@ from __future__ import annotations
 
 import http.client
 import json
+import os
+import re
 import signal
 import socket
 import subprocess
+import termios
 import time
 from dataclasses import dataclass
 from pathlib import Path
@@ -161,6 +164,18 @@ class CoordNode:
 
     def ctl_argv(self, *arguments: str) -> list[str]:
         return [str(self.programs / "coordctl"), "-S", str(self.socket), *arguments]
+
+    def screen(self) -> str:
+        """What `status --watch` draws first on a terminal of 80 by 24."""
+        ours, its = os.openpty()
+        termios.tcsetwinsize(its, (24, 80))
+        with subprocess.Popen(self.ctl_argv("status", "--watch"), stdout=its) as watch, open(ours, "rb") as terminal:
+            os.close(its)
+            drawn = b""
+            while not drawn.endswith(b"\033[J"):
+                drawn += terminal.read(1)
+            watch.kill()
+        return re.sub(r"\033\[\d*\w|\r", "", drawn.decode())
 
     def get(self, path: str) -> tuple[int, str]:
         """The code and the body of a GET on the node's socket."""

@@ -2,12 +2,10 @@
 there: PostgreSQL, Redis, Amazon's own client, kubectl. Behind it stand emulators of Amazon and of Kubernetes; under `tests/run kube`, Kubernetes itself, and Celery."""
 from __future__ import annotations
 
-import os
 import re
 import shutil
 import subprocess
 import sys
-import termios
 import threading
 import time
 from email import message_from_bytes
@@ -181,18 +179,6 @@ class Plan:
     def await_status(self, *texts: str) -> None:
         self.lab.until(lambda: all(text in self.lab.node("site-c").ctl_text("status") for text in texts), 120, f"status at the witness says {texts}")
 
-    def screen(self) -> str:
-        """What `status --watch` draws first on a terminal of 80 by 24."""
-        ours, its = os.openpty()
-        termios.tcsetwinsize(its, (24, 80))
-        with subprocess.Popen(self.lab.node("site-c").ctl_argv("status", "--watch"), stdout=its) as watch, open(ours, "rb") as terminal:
-            os.close(its)
-            drawn = b""
-            while not drawn.endswith(b"\033[J"):
-                drawn += terminal.read(1)
-            watch.kill()
-        return re.sub(r"\033\[\d*\w|\r", "", drawn.decode())
-
     def is_as_planned(self, vouched_for: str = "") -> None:
         """Checks the end state, which must be the same whichever node died on the way."""
         stage, lab = self.stage, self.lab
@@ -250,7 +236,7 @@ def a_customers_plan_for_a_lost_data_center_is_carried_out(stage: Stage) -> None
         stage.expect(not plan.receivers.alerts, "the database has moved while PagerDuty is down, and an alarm says that nobody was paged")
         plan.receivers.pagerduty_is_down = False
         plan.await_status('Waiting for deployment "api"', "after application; needs a person", "steps left")
-        screen = plan.screen()
+        screen = stage.lab.node("site-c").screen()
         stage.expect(screen.count("\n") < 24 and max(map(len, screen.splitlines())) <= 80 and all(text in screen for text in ("way out", "steps left", '"api"')),
                      f"the running step and the way out fit on one screen:\n{screen}")
         plan.pods_may_start.set()

@@ -72,6 +72,7 @@ def redis_at_a_third_site_follows_a_switchover_and_a_failover(stage: Stage) -> N
         node.ctl_text("switchover", "site-b", "--no-wait")
         lab.until(lambda: "sign at site-d by hand: sign here" in node.ctl_text("status"), PATIENCE_S, "status saying where a person must act")
         stage.expect(" after sign\n" in node.ctl_text("status"), "status names the awaited step once, though it runs twice")
+        stage.expect(len(re.findall(r"^  sign at site-[ad]  ", node.screen(), re.MULTILINE)) == 2, "status --watch tells its two rows apart")
         node.ctl_text("approve", str(node.service()["operation"]["id"]), "sign")
         stage.moved(PATIENCE_S)
     stage.counts(lost=0)
