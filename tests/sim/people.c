@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "core/gates.h"
 #include "core/partner.h"
+#include "core/rival.h"
 #include "tests/sim/status_check.h"
 
 /* numbers that the log does not give away before it hears of this one: docs/safety.md, What remains */
@@ -487,6 +488,19 @@ static void deploy_by_hand(struct world_service *ws)
     people_skip(ws, "app");
 }
 
+/* They have forced the service away from a server under broken glass, and stand by that. A pause is refused while that server runs. */
+static void give_up_a_stand_in(struct world_service *ws)
+{
+    struct server *s = world_server(ws, rival_stand_in(world_service(ws)));
+
+    if (s == NULL)
+        return;
+    if (s->running)
+        server_kill(s);
+    s->switched_off = true;
+    people_set(ws, SERVICE_PAUSE);
+}
+
 /* What people do in the end: arm and resume; and, where the report says that it waits for a person, abort, or move on. Where nothing proves that the
  * last holder's server is closed they look at it (in these worlds it is the same one), pause, and resume when the lease is granted. */
 void people_help(struct world_service *ws, bool abort)
@@ -517,8 +531,10 @@ void people_help(struct world_service *ws, bool abort)
         ws->world->options.timing = svc->config.timing; /* their last file may have been refused */
         (void)world_configure(ws->world);
     }
-    if (abort)
+    if (abort) {
+        give_up_a_stand_in(ws);
         deploy_by_hand(ws);
+    }
     if (abort && svc->operation.state == OPERATION_UNDOING)
         people_skip(ws, "reconnect"); /* of a standby that is gone */
     if (svc->operation.state == OPERATION_PROPOSED || svc->operation.state == OPERATION_WORKING ||
