@@ -295,6 +295,9 @@ bool api_judge_refusal(const struct state *s, const struct service *svc, const s
 void api_way_to_lease(const struct state *s, site_id site, struct api_judgement *out);
 /* The server at the primary's site is refused the lease: it is another database, an older copy, or runs without its guard. */
 bool api_judge_server(const struct state *s, const struct service *svc, struct api_judgement *out);
+/* Another node than the last holder has a primary at that site, and gets no lease for it (promotion_holder_may_wake): whether, and what to do. */
+bool api_lease_awaits_guest(const struct state *s, const struct service *svc);
+void api_judge_guest(const struct state *s, const struct service *svc, struct api_judgement *out);
 /* The operation had promoted its target when the recovered log ends, and a rival may have been promoted since. */
 bool api_move_is_doubted(const struct state *s, const struct service *svc);
 /* False: the service has no rival (core/rival.h). */

@@ -166,6 +166,14 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         text_add(out->way_out, sizeof out->way_out, "; if %s has a lease_guard.break_glass, first remove it", primary);
 }
 
+static bool failover_is_coming(const struct state *s, service_id service, site_id target, int64_t now_ms)
+{
+    const struct service *svc = &s->services[service];
+
+    return verdict_counts_down(&svc->views[svc->primary]) && target != SITE_NONE &&
+           standing_gates(s, service, target, now_ms) == 0;
+}
+
 static void judge_primary(const struct state *s, const struct links *links, service_id service, int64_t now_ms,
                           struct api_judgement *out)
 {
@@ -177,6 +185,8 @@ static void judge_primary(const struct state *s, const struct links *links, serv
     gate_in_words(s, service, target, now_ms, why, sizeof why);
     if (api_primary_is_a_standby(s, svc)) {
         api_judge_in_recovery(s, svc, out);
+    } else if (api_lease_awaits_guest(s, svc) && !failover_is_coming(s, service, target, now_ms)) {
+        api_judge_guest(s, svc, out);
     } else if (verdict_counts_down(&svc->views[svc->primary])) {
         judge_lost(s, service, target, now_ms, why, out);
     } else if (!lease_live(&svc->lease)) {
@@ -393,8 +403,10 @@ static void judge_service(const struct state *s, service_id service, const struc
         api_judge_rival(s, svc, out) ||
         (!api_primary_is_a_standby(s, svc) && api_judge_refusal(s, svc, promises, out)) ||
         judge_unattended(s, svc, promises, out) || judge_silence(s, service, promises, now_ms, out) ||
-        judge_address(s, service, now_ms, out))
+        judge_address(s, service, now_ms, out)) {
+        api_qualify_promote(s, svc, out);
         return;
+    }
     if (!api_judge_server(s, svc, out))
         judge_primary(s, &promises->links, service, now_ms, out);
     api_qualify_promote(s, svc, out);

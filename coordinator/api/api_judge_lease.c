@@ -96,6 +96,26 @@ bool api_judge_server(const struct state *s, const struct service *svc, struct a
     return true;
 }
 
+bool api_lease_awaits_guest(const struct state *s, const struct service *svc)
+{
+    const struct opinion *own = service_own_opinion(s, svc, svc->primary);
+
+    return promotion_holder_may_wake(svc, svc->views[svc->primary].executor) &&
+           !service_site_lost(s, svc, svc->primary) && own->role == ROLE_PRIMARY && own->obstacle == OBSTACLE_NONE;
+}
+
+void api_judge_guest(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    api_say(
+        out, API_CRITICAL,
+        "nothing is written: %s at %s gets no lease, because the server that held the last one may be a paused guest",
+        state_node_name(s, svc->views[svc->primary].executor), state_site_name(s, svc->primary));
+    api_way_out(out,
+                "make sure that the earlier server has stopped, then coordctl pause %s, wait until its lease is live, "
+                "and coordctl resume %s",
+                svc->config.name, svc->config.name);
+}
+
 void api_judge_ended_lease(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     const struct site_view *view = &svc->views[svc->primary];
@@ -129,7 +149,7 @@ void api_judge_ended_lease(const struct state *s, const struct service *svc, str
         api_say(out, API_CRITICAL, "%s: the lease of %s (epoch %" PRIu64 ") is %s, and no new one is granted yet",
                 writes_without_lease(svc), primary, svc->lease.epoch, lease_state_word(svc->lease.state));
         api_way_to_lease(s, svc->primary, out);
-        if (service_server_unproven(s, svc) || promotion_holder_may_wake(svc, view->executor))
+        if (service_server_unproven(s, svc))
             text_add(
                 out->way_out, sizeof out->way_out,
                 "; if its data directory was replaced: make sure that the old server has stopped, coordctl pause %s, "

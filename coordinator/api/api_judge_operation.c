@@ -27,7 +27,8 @@ void api_qualify_promote(const struct state *s, const struct service *svc, struc
         text_add(out->way_out, sizeof out->way_out,
                  " (operation %" PRIu64 " is open, so promote needs --force=operation)", svc->operation.id);
     if (promotion_would_trust_a_clock(s, svc))
-        text_add(out->way_out, sizeof out->way_out, "; before you promote, see that the old server is off");
+        text_add(out->way_out, sizeof out->way_out, "; before you promote, see that the server at %s is off",
+                 state_site_name(s, svc->primary));
 }
 
 static void judge_wait(const struct state *s, const struct operation *op, struct api_judgement *out)

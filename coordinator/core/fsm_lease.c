@@ -84,7 +84,8 @@ static const char *other_holder(const struct service *svc, const struct command_
     if (service_holder_unproven(svc, in->node))
         return "another node held the lease, and nothing proves that its server is closed: make sure of it, then "
                "pause, wait for the lease, and resume";
-    if (promotion_holder_may_wake(svc, in->node) && changes_directory(&svc->lease.enforcement, &in->enforcement))
+    if (promotion_holder_may_wake(svc, in->node) && svc->lease.enforcement.instance != 0 &&
+        svc->lease.enforcement.instance != in->enforcement.instance)
         return "the last lease is of another server, which may be a paused guest: switch it off, then pause, wait for "
                "the lease, and resume";
     return NULL;

@@ -16,7 +16,7 @@ bool promotion_needs_machine_off(const struct service *svc)
 
 bool promotion_holder_may_wake(const struct service *svc, node_id asks)
 {
-    return asks != svc->lease.holder && promotion_needs_machine_off(svc) && !partner_required(svc);
+    return asks != svc->lease.holder && promotion_needs_machine_off(svc);
 }
 
 static bool waits_for_the_machine(const struct service *svc, const struct operation *op)

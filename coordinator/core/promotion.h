@@ -13,7 +13,8 @@ bool promotion_allowed(const struct state *s, const struct operation *op, epoch_
 /* A guest that its hypervisor pauses may acknowledge a write long after its lease has ended. True: the proof depends on that machine's clock, and the service
  * has no accept_vm_pause. The promotion then waits until the machine is off, or for another proof. */
 bool promotion_needs_machine_off(const struct service *svc);
-/* `asks` is another node than the last holder, whose guest may only be paused and would then write without a partner. It gets no lease for another server. */
+/* `asks` is another node than the last holder, whose guest may only be paused. It gets no lease for another life of the server: that may be a copy, even in a
+ * directory that looks the same. A partner is no help, since it may still follow the first server. */
 bool promotion_holder_may_wake(const struct service *svc, node_id asks);
 
 /* NULL if `node` may call pg_promote at `site` now; else why not. `promises_hold` is node_promises_hold(). */

@@ -309,26 +309,26 @@ TEST_ON(a_promotion_in_place_of_a_switch_off_is_not_advised_plainly, struct core
     core_app(k)->config.accept_vm_pause = false;
     text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
     core_lose_a(k);
-    assert_says(judge(k)->way_out, "see that the old server is off");
+    assert_says(judge(k)->way_out, "see that the server at site-a is off");
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0) && core_abort(k), k);
     assert_string_equal(judge(k)->way_out,
-                        "coordctl promote site-b -s app; before you promote, see that the old server is off");
+                        "coordctl promote site-b -s app; before you promote, see that the server at site-a is off");
 }
 
 TEST_ON(nor_is_one_that_only_the_clock_of_a_lost_machine_would_prove, struct core *k)
 {
     core_lose_a(k);
-    assert_null(strstr(judge(k)->way_out, "old server is off"));
+    assert_null(strstr(judge(k)->way_out, "site-a is off"));
     core_app(k)->config.accept_vm_pause = false;
     assert_string_equal(judge(k)->way_out,
-                        "coordctl promote site-b -s app; before you promote, see that the old server is off");
+                        "coordctl promote site-b -s app; before you promote, see that the server at site-a is off");
     core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
     assert_says(judge(k)->way_out, "coordctl promote");
-    assert_null(strstr(judge(k)->way_out, "old server is off"));
+    assert_null(strstr(judge(k)->way_out, "site-a is off"));
     core_add_c(k);
     k->state.members[state_member_slot(&k->state, NODE_B)].heard = false;
     assert_says(judge(k)->way_out,
-                "coordctl promote site-c -s app; before you promote, see that the old server is off");
+                "coordctl promote site-c -s app; before you promote, see that the server at site-a is off");
 }
 
 /* The services file cannot be changed while the proposal stands. */
@@ -339,16 +339,24 @@ TEST_ON(nor_is_the_one_that_replaces_an_approval, struct core *k)
     core_app(k)->config.accept_vm_pause = false;
     assert_null(strstr(judge(k)->way_out, "coordctl approve"));
     assert_says(judge(k)->way_out,
-                "then coordctl promote site-b -s app; before you promote, see that the old server is off");
+                "then coordctl promote site-b -s app; before you promote, see that the server at site-a is off");
 }
 
 TEST_ON(a_node_beside_another_server_than_a_paused_guest_has_its_way_out, struct core *k)
 {
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     assert_accepted(core_expire(k) && core_executor(k, A, 15), k);
+    assert_accepted(core_opinion(k, 15, A, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_null(strstr(judge(k)->way_out, "coordctl pause"));
     core_app(k)->config.accept_vm_pause = false;
-    assert_says(judge(k)->way_out, "make sure that the old server has stopped, coordctl pause app");
+    for (int heard = 1; heard >= 0; heard--) {
+        k->state.members[state_member_slot(&k->state, NODE_A)].heard = heard;
+        assert_accepted(core_pass_in_log(k, 10000), k);
+        assert_says(judge(k)->summary, "the server that held the last one may be a paused guest");
+        assert_says(judge(k)->way_out, "has stopped, then coordctl pause app, wait until its lease is live");
+    }
+    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    assert_says(judge(k)->summary, "a failover to site-b starts");
 }
 
 TEST_ON(the_advice_about_a_rival_depends_on_who_serves, struct core *k)
@@ -473,6 +481,11 @@ TEST_ON(a_new_primary_that_is_a_standby_again_is_named_in_place_of_its_first_wri
     assert_says(judge(k)->way_out, "SELECT pg_promote() at site-b");
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_says(judge(k)->way_out, "coordctl skip");
+    core_app(k)->config.accept_vm_pause = false;
+    core_app(k)->config.site_count = 3;
+    core_app(k)->views[B].verdict = VERDICT_DOWN;
+    k->state.members[state_member_slot(&k->state, NODE_B)].heard = false;
+    assert_says(judge(k)->way_out, "see that the server at site-b is off");
 }
 
 TEST_ON(so_is_one_that_gets_no_lease, struct core *k)

@@ -148,8 +148,8 @@ TEST_ON(so_is_one_on_another_machine_that_may_only_be_paused, struct core *k)
     core_app(k)->config.accept_vm_pause = false;
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     assert_accepted(core_expire(k) && core_executor(k, A, 15), k);
-    grant.enforcement.instance++;
-    grant.enforcement.directory = 9;
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true }; /* no grant severs it */
+    grant.enforcement.instance++; /* a snapshot of the disk looks like the same directory */
     core_command(k, COMMAND_GRANT)->grant = grant;
     assert_refused(core_apply(k), k);
     core_expect_reason(k, "may be a paused guest");
