@@ -137,6 +137,8 @@ bool api_standby_ready(const struct state *s, service_id service, site_id site);
 /* api_judge_operation.c: what an open move or runbook waits for. */
 void api_judge_operation(const struct state *s, const struct operation *op, struct api_judgement *out);
 void api_judge_runbook(const struct state *s, const struct operation *op, struct api_judgement *out);
+/* Puts `waits_for` and `way_out` into the view of an operation. */
+void api_put_wait(struct json_t *o, const struct state *s, const struct operation *op);
 /* If the way out is a promotion by hand, appends what that needs first. */
 void api_qualify_promote(const struct state *s, const struct service *svc, struct api_judgement *out);
 

@@ -85,6 +85,21 @@ void api_judge_operation(const struct state *s, const struct operation *op, stru
     api_qualify_promote(s, &s->services[op->service], out);
 }
 
+/* The way out is the one that status gives, which knows more of a move than its plan does. */
+void api_put_wait(struct json_t *o, const struct state *s, const struct operation *op)
+{
+    struct api_judgement judged = { 0 };
+    struct plan_wait wait;
+    bool move_waits;
+
+    plan_wait(s, op, &wait);
+    move_waits = wait.way_out[0] != '\0' && op->state != OPERATION_WORKING;
+    if (move_waits)
+        api_judge_operation(s, op, &judged);
+    api_put_text(o, "waits_for", phrase_say(wait.what).text);
+    api_put_text(o, "way_out", move_waits ? judged.way_out : wait.way_out);
+}
+
 /* A runbook moves nothing, so every other problem is shown before it. */
 void api_judge_runbook(const struct state *s, const struct operation *op, struct api_judgement *out)
 {

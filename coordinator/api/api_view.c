@@ -160,7 +160,6 @@ static struct json_t *view_run(const struct state *s, const struct operation *op
 struct json_t *api_view_operation(const struct state *s, const struct operation *op, bool with_steps, int64_t now_ms)
 {
     struct json_t *o = json_make_object(), *list = json_make_array();
-    struct plan_wait wait;
     const struct estimate end = estimate_of(s, op, now_ms);
 
     json_put_int(o, "id", (int64_t)op->id);
@@ -192,9 +191,7 @@ struct json_t *api_view_operation(const struct state *s, const struct operation 
         json_put_int(o, "left_ms", end.left_ms);
         json_put_bool(o, "overdue", end.overdue);
     }
-    plan_wait(s, op, &wait);
-    api_put_text(o, "waits_for", phrase_say(wait.what).text);
-    api_put_text(o, "way_out", wait.way_out);
+    api_put_wait(o, s, op);
     list = json_make_array();
     for (unsigned i = 0; with_steps && i < op->run_count; i++)
         json_append(list, view_run(s, op, &op->runs[i], now_ms));

@@ -488,7 +488,18 @@ TEST_ON(a_new_primary_that_is_a_standby_again_is_named_in_place_of_its_first_wri
     assert_says(judge(k)->way_out, "see that the server at site-b is off");
 }
 
-TEST_ON(so_is_one_that_gets_no_lease, struct core *k)
+TEST_ON(the_operation_gives_the_same_way_out_to_whoever_follows_it, struct core *k)
+{
+    struct json_t *view;
+
+    promote_b_and_lose_its_lease(k);
+    assert_accepted(core_failed(k, STEP_CANARY, B), k);
+    view = api_view_operation(&k->state, core_operation(k), false, k->now_ms);
+    assert_says(json_look_text(view, "way_out"), "SELECT pg_promote() at site-b");
+    json_free(view);
+}
+
+TEST_ON(a_new_primary_that_gets_no_lease_is_named_too, struct core *k)
 {
     promote_b_and_lose_its_lease(k);
     assert_accepted(core_failed(k, STEP_CANARY, B), k);
