@@ -79,7 +79,7 @@ static void count_missed(struct node *n, service_id service, struct node_look *o
     }
     if (seen->unreceived_us == 0) {
         seen->unreceived_us = node_now_us(n) - unnoticed_us;
-        seen->missed_us = unnoticed_us > 0 ? 1 : 0;
+        seen->missed_us = unnoticed_us > 0 || node_now_us(n) < n->promises.given[service].until_us ? 1 : 0;
     }
     if (writes_unleased && (seen->missed_us > 0 || !node_knows_leader(n)))
         seen->missed_us = node_now_us(n) - seen->unreceived_us;

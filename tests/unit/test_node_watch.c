@@ -198,6 +198,25 @@ TEST_ON(a_count_that_began_on_promises_goes_on_until_the_last_renewal, struct co
     assert_false(withdraws_ready(k, 0, 2 * max_lag_us)); /* the log counts that */
 }
 
+/* No further promise may follow that would begin the count, and the log hears of the end only when a leader is back. */
+TEST_ON(a_stream_that_ends_under_the_last_promise_is_counted_too, struct core *k)
+{
+    static struct node n;
+    struct opinion *logged = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
+
+    logged->streaming = false;
+    n.config = (struct node_setup){ .self = NODE_B, .site = "site-b" };
+    n.ports = (struct node_ports){ .ctx = logged, .look = look, .wake = wake, .now_us = one_hour_us };
+    n.state = &k->state;
+    for (int64_t left_us = 0; left_us <= 1; left_us++) {
+        n.promises.given[APP].until_us = one_hour_us(NULL) + left_us;
+        n.services[APP] = (struct node_service){ .seen_us = one_hour_us(NULL) + 2000 * core_app(k)->config.max_lag_ms };
+        node_look_changed(&n, APP, B);
+        assert_int_equal(node_missed_too_much(&n, APP), left_us > 0);
+        node_submit_waiting(&n);
+    }
+}
+
 TEST_ON(the_renewals_of_a_primary_that_hangs_are_no_writes, struct core *k)
 {
     int64_t late_us = (int64_t)core_app(k)->config.max_lag_ms * 2000;
