@@ -65,7 +65,8 @@ static bool holds_all(const struct server *s)
 {
     const struct holding *told = &s->service->told;
 
-    return s->wal.timeline > told->timeline || (s->wal.timeline == told->timeline && s->wal.lsn >= told->lsn);
+    return told->lsn == 0 ||
+           wal_is_part_of(s->service, &(struct wal){ .timeline = told->timeline, .lsn = told->lsn }, &s->wal);
 }
 
 void world_on_rewritten(const struct server *s, site_id primary)
