@@ -79,5 +79,6 @@ void people_remove_and_add(struct world *w);
 /* The service's mode or sites, or the members' votes, are not those of the world's options. */
 bool people_have_edited(const struct world_service *ws);
 void people_undo_edits(struct world_service *ws);
+void people_take_over_again(struct world_service *ws);
 
 #endif

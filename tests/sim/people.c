@@ -535,6 +535,8 @@ void people_help(struct world_service *ws, bool abort)
         give_up_a_stand_in(ws);
         deploy_by_hand(ws);
     }
+    if (abort && ws->removed_count > 0 && ws->dns.site != ws->primary && !operation_active(&svc->operation))
+        people_take_over_again(ws); /* the log has forgotten the steps that the removed service was owed */
     if (abort && svc->operation.state == OPERATION_UNDOING)
         people_skip(ws, "reconnect"); /* of a standby that is gone */
     if (svc->operation.state == OPERATION_PROPOSED || svc->operation.state == OPERATION_WORKING ||

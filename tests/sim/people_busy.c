@@ -46,8 +46,11 @@ static void change_replication(struct world_service *ws)
 static void drop_a_site(struct world_service *ws)
 {
     struct service_config *config = edit(ws);
-    struct site_config *site = &config->sites[sim_random(ws->world->sim, config->site_count)];
+    struct site_config *site;
 
+    if (config->site_count == 0) /* every node has restarted, and none has applied the service yet */
+        return;
+    site = &config->sites[sim_random(ws->world->sim, config->site_count)];
     sim_note(ws->world->sim, "service %u: without site %u", ws->number, site->site);
     *site = config->sites[--config->site_count];
     config->primary = ws->primary;
@@ -76,7 +79,7 @@ static void move(struct world_service *ws)
     (void)world_operator(w);
 }
 
-static void take_over_again(struct world_service *ws)
+void people_take_over_again(struct world_service *ws)
 {
     command_start(ws->world->scratch, world_state(ws->world), ws->number, OPERATION_TAKEOVER, ws->primary);
     (void)world_operator(ws->world);
@@ -182,7 +185,7 @@ void people_work(struct world *w)
                                                            configure,
                                                            move,
                                                            move,
-                                                           take_over_again,
+                                                           people_take_over_again,
                                                            people_drill,
                                                            rejoin,
                                                            pause_or_resume,
