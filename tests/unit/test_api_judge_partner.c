@@ -331,6 +331,16 @@ TEST_ON(nor_is_one_that_only_the_clock_of_a_lost_machine_would_prove, struct cor
                 "coordctl promote site-c -s app; before you promote, see that the server at site-a is off");
 }
 
+TEST_ON(nor_is_one_beside_a_rival_whose_node_is_lost, struct core *k)
+{
+    core_lose_a(k);
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    core_app(k)->config.accept_vm_pause = false;
+    core_app(k)->views[B].rival = true;
+    assert_says(judge(k)->summary, "site-b may have taken writes without a lease");
+    assert_says(judge(k)->way_out, "see that the server at site-a is off");
+}
+
 /* The services file cannot be changed while the proposal stands. */
 TEST_ON(nor_is_the_one_that_replaces_an_approval, struct core *k)
 {

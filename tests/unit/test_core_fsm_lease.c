@@ -156,6 +156,19 @@ TEST_ON(so_is_one_on_another_machine_that_may_only_be_paused, struct core *k)
     assert_accepted(core_grant(k, A, true), k); /* for the same server */
 }
 
+TEST_ON(a_promoted_server_that_no_renewal_has_opened_is_not_feared_as_a_paused_guest, struct core *k)
+{
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B), k);
+    core_app(k)->config.accept_vm_pause = false;
+    k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
+    assert_accepted(core_expire_alone(k) && core_promises_ended(k, NODE_A) && core_executor(k, B, 15), k);
+    assert_true(promotion_holder_may_wake(core_app(k), 15));
+    k->holding.timeline = core_app(k)->mark.timeline;
+    k->holding.lsn = core_app(k)->mark.lsn + 0x1000000;
+    assert_accepted(core_grant(k, B, true), k);
+}
+
 TEST_ON(so_is_one_that_wrote_after_its_lease, struct core *k)
 {
     assert_accepted(core_expire(k), k);
