@@ -9,26 +9,12 @@
 #include "core/plan.h"
 #include "core/verdict.h"
 
-/* A move by hand switches nothing off, and takes the end of the lease as proof even if the service has no accept_vm_pause. */
-static bool promotion_would_trust_a_clock(const struct state *s, const struct service *svc)
+void api_qualify_promote(const struct service *svc, struct api_judgement *out)
 {
-    bool partner_can_fence =
-        svc->partner.in_sync && api_standby_ready(s, (service_id)(svc - s->services), svc->partner.site);
-
-    return !svc->config.accept_vm_pause &&
-           (service_switches_off(svc, svc->primary) || (!partner_can_fence && !state_heard(s, svc->lease.holder)));
-}
-
-void api_qualify_promote(const struct state *s, const struct service *svc, struct api_judgement *out)
-{
-    if (strstr(out->way_out, "coordctl promote") == NULL)
-        return;
-    if (svc->operation.state == OPERATION_PROMOTED && strstr(out->way_out, "--force=operation") == NULL)
+    if (svc->operation.state == OPERATION_PROMOTED && strstr(out->way_out, "coordctl promote") != NULL &&
+        strstr(out->way_out, "--force=operation") == NULL)
         text_add(out->way_out, sizeof out->way_out,
                  " (operation %" PRIu64 " is open, so promote needs --force=operation)", svc->operation.id);
-    if (promotion_would_trust_a_clock(s, svc))
-        text_add(out->way_out, sizeof out->way_out, "; before you promote, see that the server at %s is off",
-                 state_site_name(s, svc->primary));
 }
 
 static void judge_wait(const struct state *s, const struct operation *op, struct api_judgement *out)
@@ -82,7 +68,7 @@ void api_judge_operation(const struct state *s, const struct operation *op, stru
     judge_wait(s, op, out);
     if (op->state == OPERATION_PROMOTED)
         judge_first_write(s, &s->services[op->service], out);
-    api_qualify_promote(s, &s->services[op->service], out);
+    api_qualify_promote(&s->services[op->service], out);
 }
 
 /* The way out is the one that status gives, which knows more of a move than its plan does. */

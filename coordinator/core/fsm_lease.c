@@ -369,7 +369,7 @@ void fsm_operator_certificate(struct state *s, const struct command *c, struct o
         return;
     }
     if (svc->lease.state == LEASE_REVOKED && svc->lease.enforcement.enforcing) {
-        fsm_refuse(o, "--fenced is not needed: the lease is running out, which gives proof within %" PRIu32 " ms",
+        fsm_refuse(o, "the lease is still running out: try again in %" PRIu32 " ms, if the operation still waits then",
                    svc->lease.ttl_ms);
         return;
     }

@@ -3,6 +3,7 @@
 #include "core/fsm_internal.h"
 #include "core/partner.h"
 #include "core/plan.h"
+#include "core/promotion.h"
 #include "core/verdict.h"
 
 /* A restart of coordd or PostgreSQL ends a lease, and the next one is granted sooner than this. It must wake nobody. */
@@ -243,6 +244,8 @@ uint64_t outage_question(const struct service *svc)
             return first + 2 + i;
     if (op->state == OPERATION_RUNNING && op->certified_ms == 0 &&
         (!svc->lease.enforcement.enforcing || service_vetoed(svc)))
+        return first + 1;
+    if (op->state == OPERATION_RUNNING && op->kind == OPERATION_PROMOTE && promotion_needs_machine_off(svc))
         return first + 1;
     return op->state == OPERATION_PROPOSED ? first : 0;
 }

@@ -252,7 +252,8 @@ static const struct field service_fields[] = {
                   "this key only says where `coordctl failback` goes."),
     FIELD(service_config, accept_vm_pause, "accept_vm_pause", BOOL, .fallback = "false",
           .help = "A hypervisor that pauses or reverts a guest may freeze the guest's clock. true accepts that risk; "
-                  "an asynchronous service on virtual machines must do so before mode auto."),
+                  "without it, the end of the lease does not prove that a lost primary has stopped, so a move needs a "
+                  "partner in sync, a `switch_off_program`, or `coordctl approve --fenced`."),
     FIELD(service_config, replication, "replication", ENUM, .words = replication_words, .fallback = "async",
           .help = "async: a failover may lose the last writes. sync: a write is acknowledged only when a standby has "
                   "it, so without a standby no write is. sync_degradable: like sync while a standby confirms, "

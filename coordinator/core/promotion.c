@@ -19,11 +19,12 @@ bool promotion_holder_may_wake(const struct service *svc, node_id asks)
     return asks != svc->lease.holder && promotion_needs_machine_off(svc);
 }
 
+/* An operation without the step, such as a promotion by hand, waits for another proof or for a person's word. */
 static bool waits_for_the_machine(const struct service *svc, const struct operation *op)
 {
     const struct step_run *off = operation_run(op, STEP_SWITCH_OFF, SITE_NONE);
 
-    return off != NULL && off->state != RUN_DONE && promotion_needs_machine_off(svc);
+    return promotion_needs_machine_off(svc) && (off == NULL || off->state != RUN_DONE);
 }
 
 bool promotion_allowed(const struct state *s, const struct operation *op, epoch_t old_epoch, site_id site,
@@ -43,7 +44,7 @@ bool promotion_allowed(const struct state *s, const struct operation *op, epoch_
         return false;
     }
     if (waits_for_the_machine(svc, op)) {
-        text_set(why, capacity_bytes, "the machine of %s is not off yet", state_site_name(s, op->from));
+        text_set(why, capacity_bytes, "the machine of %s is not known to be off", state_site_name(s, op->from));
         return false;
     }
     if (site >= SITES_MAX || promotion_candidate(s, op, &no_candidate) != site) {

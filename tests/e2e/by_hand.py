@@ -1,8 +1,10 @@
 """A person moves the service: with the old primary alive, dead, against a gate, and with a typed override."""
 from __future__ import annotations
 
+import re
 import time
 
+from lab.files import edit
 from tests.e2e.scenario import Stage, scenario
 
 
@@ -47,4 +49,26 @@ def a_promotion_is_refused_by_a_gate_and_done_with_a_typed_override(stage: Stage
     operation = stage.operations()[0]
     stage.expect(operation["overrides"] == ["paused"] and "the window is closed" in operation["reason"],
                  f"the override is recorded: {operation['by']}, {operation['reason']}")
+    stage.counts(lost=0)
+
+
+def fear_paused_guests(stage: Stage) -> None:
+    edit(stage.lab.services_file, "    accept_vm_pause: true\n", "")
+    stage.lab.node("site-c").ctl_text("apply", "-f", str(stage.lab.services_file))
+
+
+@scenario(suite="on-call")
+def a_promotion_waits_for_a_persons_word_where_the_old_primary_may_be_a_paused_guest(stage: Stage) -> None:
+    lab, witness = stage.lab, stage.lab.node("site-c")
+    fear_paused_guests(stage)
+    lab.with_nothing_under_way(lab.a.freeze)
+    lab.until(lambda: "coordctl promote site-b" in witness.ctl_text("status") and witness.service()["lease"]["state"] == "expired", 30, "the advice to promote")
+    witness.ctl_text("promote", "site-b", "-s", "app", "--no-wait")
+    stage.await_health("critical", "it may be a paused guest")
+    time.sleep(3)
+    stage.expect(lab.server("site-b").in_recovery(), "the end of the lease has promoted nothing")
+    lab.a.kill()
+    command = re.search(r"switch the old primary off, then coordctl (approve .*)", witness.service()["way_out"])[1]
+    witness.ctl_text(*command.split(), timeout_s=60)
+    stage.moved()
     stage.counts(lost=0)

@@ -154,9 +154,9 @@ BY_SEEDS = {
             ('coordinator/core/gates.c', 'return !q->svc->armed;', 'return false;'),
         )),
     'vm_pause_not_feared': Mutant(
-        "a failover rests on the old primary's clock, although nobody has accepted that",
+        "a move without a fence agent rests on the old primary's clock, although nobody has accepted that",
         (
-            ('coordinator/core/gates.c', 'return !q->svc->config.accept_vm_pause &&', 'return false &&'),
+            ('coordinator/core/promotion.c', '(off == NULL || off->state != RUN_DONE);', 'off != NULL && off->state != RUN_DONE;'),
         )),
     'machine_not_awaited': Mutant(
         'a failover does not wait until the machine is off',

@@ -225,14 +225,13 @@ static void follow_ends(struct world_service *ws, const struct service *svc, con
         ws->ended_epoch = svc->lease.epoch;
 }
 
-/* An expiry proves nothing about a guest that was frozen with its clock. So only a person, or a machine that was read as off, lets a promotion rest on it. */
+/* An expiry proves nothing about a guest that was frozen with its clock. So only accept_vm_pause, or a machine that was read as off, lets a promotion rest on it. */
 static void check_clock_is_trusted(struct world_service *ws, const struct service *svc)
 {
-    const struct operation *op = &svc->operation;
-    const struct step_run *off = operation_run(op, STEP_SWITCH_OFF, SITE_NONE);
+    const struct step_run *off = operation_run(&svc->operation, STEP_SWITCH_OFF, SITE_NONE);
 
-    if (op->kind == OPERATION_FAILOVER && !svc->config.accept_vm_pause && (off == NULL || off->state != RUN_DONE))
-        sim_fail(ws->world->sim, "service %u fails over by the clock of site %u alone, and nobody has accepted that",
+    if (!svc->config.accept_vm_pause && (off == NULL || off->state != RUN_DONE))
+        sim_fail(ws->world->sim, "service %u is moved by the clock of site %u alone, and nobody has accepted that",
                  ws->number, ws->primary);
     if (ws->frozen_epoch == ws->epoch)
         ws->servers[ws->primary].risked_epoch = ws->epoch;

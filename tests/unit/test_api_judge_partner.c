@@ -304,52 +304,14 @@ TEST_ON(the_last_standby_is_offered_when_the_partner_is_lost_with_the_primary, s
     assert_says(judge(k)->way_out, "to accept a loss: coordctl promote site-c -s app");
 }
 
-TEST_ON(a_promotion_in_place_of_a_switch_off_is_not_advised_plainly, struct core *k)
-{
-    core_app(k)->config.accept_vm_pause = false;
-    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
-    core_lose_a(k);
-    assert_says(judge(k)->way_out, "see that the server at site-a is off");
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0) && core_abort(k), k);
-    assert_string_equal(judge(k)->way_out,
-                        "coordctl promote site-b -s app; before you promote, see that the server at site-a is off");
-}
-
-TEST_ON(nor_is_one_that_only_the_clock_of_a_lost_machine_would_prove, struct core *k)
-{
-    core_lose_a(k);
-    assert_null(strstr(judge(k)->way_out, "site-a is off"));
-    core_app(k)->config.accept_vm_pause = false;
-    assert_string_equal(judge(k)->way_out,
-                        "coordctl promote site-b -s app; before you promote, see that the server at site-a is off");
-    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
-    assert_says(judge(k)->way_out, "coordctl promote");
-    assert_null(strstr(judge(k)->way_out, "site-a is off"));
-    core_add_c(k);
-    k->state.members[state_member_slot(&k->state, NODE_B)].heard = false;
-    assert_says(judge(k)->way_out,
-                "coordctl promote site-c -s app; before you promote, see that the server at site-a is off");
-}
-
-TEST_ON(nor_is_one_beside_a_rival_whose_node_is_lost, struct core *k)
-{
-    core_lose_a(k);
-    assert_accepted(core_heard(k, NODE_B, false), k);
-    core_app(k)->config.accept_vm_pause = false;
-    core_app(k)->views[B].rival = true;
-    assert_says(judge(k)->summary, "site-b may have taken writes without a lease");
-    assert_says(judge(k)->way_out, "see that the server at site-a is off");
-}
-
 /* The services file cannot be changed while the proposal stands. */
-TEST_ON(nor_is_the_one_that_replaces_an_approval, struct core *k)
+TEST_ON(a_proposal_that_now_fears_a_paused_guest_is_replaced_by_a_promotion, struct core *k)
 {
     core_app(k)->config.mode = MODE_PROPOSE;
     core_begin_failover(k);
     core_app(k)->config.accept_vm_pause = false;
     assert_null(strstr(judge(k)->way_out, "coordctl approve"));
-    assert_says(judge(k)->way_out,
-                "then coordctl promote site-b -s app; before you promote, see that the server at site-a is off");
+    assert_says(judge(k)->way_out, "then coordctl promote site-b -s app");
 }
 
 TEST_ON(a_node_beside_another_server_than_a_paused_guest_has_its_way_out, struct core *k)
@@ -491,11 +453,10 @@ TEST_ON(a_new_primary_that_is_a_standby_again_is_named_in_place_of_its_first_wri
     assert_says(judge(k)->way_out, "SELECT pg_promote() at site-b");
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_says(judge(k)->way_out, "coordctl skip");
-    core_app(k)->config.accept_vm_pause = false;
     core_app(k)->config.site_count = 3;
     core_app(k)->views[B].verdict = VERDICT_DOWN;
     k->state.members[state_member_slot(&k->state, NODE_B)].heard = false;
-    assert_says(judge(k)->way_out, "see that the server at site-b is off");
+    assert_says(judge(k)->way_out, "coordctl promote SITE -s app --force=operation");
 }
 
 TEST_ON(the_operation_gives_the_same_way_out_to_whoever_follows_it, struct core *k)

@@ -471,7 +471,7 @@ TEST_ON(a_person_is_not_asked_while_waiting_gives_proof, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_refused(core_vouch(k), k);
-    core_expect_reason(k, "the lease is running out, which gives proof within 2000 ms");
+    core_expect_reason(k, "the lease is still running out: try again in 2000 ms");
     assert_false(core_proven(k));
 }
 

@@ -1,5 +1,6 @@
 /* The fence ladder: when the old primary's machine is switched off or reset, and what that proves. */
 #include "base/text.h"
+#include "core/gates.h"
 #include "core/partner.h"
 #include "core/plan.h"
 #include "core_fixture.h"
@@ -21,7 +22,7 @@ TEST_ON(a_lease_that_has_ended_is_not_enough_where_a_guest_may_be_paused, struct
     (void)begin_with_a_machine_to_switch_off(k);
     assert_true(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
     assert_refused(core_promote(k, B), k);
-    core_expect_reason(k, "the machine of site-a is not off yet");
+    core_expect_reason(k, "the machine of site-a is not known to be off");
     assert_accepted(core_step(k, STEP_SWITCH_OFF, A), k);
     assert_accepted(core_promote(k, B), k);
 }
@@ -39,6 +40,56 @@ TEST_ON(a_person_who_vouches_for_it_needs_no_machine, struct core *k)
     assert_non_null(strstr(wait.way_out, "switch the old primary off, then coordctl approve "));
     assert_accepted(core_vouch(k), k);
     assert_accepted(core_promote(k, B), k);
+}
+
+static void assert_waits_for(struct core *k, const char *what, const char *way_out)
+{
+    struct plan_wait wait;
+
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(phrase_say(wait.what).text, what);
+    assert_says(wait.way_out, way_out);
+}
+
+TEST_ON(a_promotion_by_hand_does_not_trust_a_guests_clock_either, struct core *k)
+{
+    core_app(k)->config.accept_vm_pause = false;
+    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    core_lose_a(k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_VM_PAUSE), k);
+    assert_waits_for(k, "a standby", "coordctl abort");
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
+    assert_refused(core_promote(k, B), k);
+    core_expect_reason(k, "the machine of site-a is not known to be off");
+    assert_waits_for(k, "it may be a paused guest", "switch the old primary off, then coordctl approve ");
+    assert_int_not_equal(outage_question(core_app(k)), 0);
+    assert_accepted(core_vouch(k), k);
+    assert_int_equal(outage_question(core_app(k)), 0);
+    assert_accepted(core_promote(k, B), k);
+}
+
+TEST_ON(a_guest_that_wakes_is_fenced_by_its_node_and_needs_no_person, struct core *k)
+{
+    core_app(k)->config.accept_vm_pause = false;
+    core_lose_a(k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_step(k, STEP_SEVER, B), k);
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_waits_for(k, "it may be a paused guest", "--fenced");
+    assert_accepted(core_step(k, STEP_FENCE, A), k);
+    assert_accepted(core_promote(k, B), k);
+}
+
+TEST_ON(the_person_hears_of_the_guest_while_its_lease_still_runs_out, struct core *k)
+{
+    assert_accepted(core_heard(k, NODE_A, false) && core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_waits_for(k, "by itself within", "wait, or");
+    core_app(k)->config.accept_vm_pause = false;
+    assert_waits_for(k, "it may be a paused guest", "--fenced");
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    assert_waits_for(k, "by itself within", "wait, or");
+    core_app(k)->partner.in_sync = false;
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_waits_for(k, "by itself within", "wait, or");
 }
 
 TEST_ON(the_machine_stays_on_while_it_may_serve_or_its_node_can_fence, struct core *k)
