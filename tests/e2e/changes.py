@@ -5,9 +5,11 @@ import re
 import subprocess
 import time
 
+from lab.coord import CoordNode
 from lab.files import append, edit
 from lab.nameserver import KEY_NAME, SERVICE_NAME, ZONE
 from lab.postgres import BIN, USER
+from tests.e2e.by_hand import fear_paused_guests
 from tests.e2e.scenario import Stage, scenario
 from tests.e2e.three_databases import THREE
 from tests.e2e.wrong_servers import PORT, QUIET, copy_of, restart_with, shop_entry
@@ -77,6 +79,39 @@ def an_old_entry_at_the_sites_first_node_does_not_displace_the_second(stage: Sta
     await_executor("b1", False)
     new.start()
     await_executor("b2", True)
+
+
+@scenario(suite="on-call", nodes=("a1", "a2", "b1", "c1", "c2"), timing=QUIET)
+def a_primary_that_may_be_a_guest_moves_to_another_host_in_a_pause(stage: Stage) -> None:
+    """First without the pause, as after a crash of the host; then back, as planned."""
+    lab, first, second, witness = stage.lab, stage.lab.node("a1"), stage.lab.node("a2"), stage.lab.node("c1")
+    entry = re.search(r"local:\n(  .*\n)+", first.config_text())[0]
+
+    def move(old: CoordNode, new: CoordNode) -> None:
+        old.kill()
+        new.kill()
+        lab.server("site-a").stop()
+        edit(old.config_file, entry, "")
+        append(new.config_file, entry)
+        lab.server("site-a").start()
+        new.start()
+        old.start()
+
+    def resume_at(name: str) -> None:
+        lab.until(lambda: {"holder": name, "state": "live"}.items() <= witness.service()["lease"].items(), 60, f"the lease at {name}")
+        witness.ctl_text("resume")
+        lab.until(lambda: witness.service()["lease"]["enforcement"] != "none" and lab.try_write("site-a"), 60, "writes under the lease")
+
+    fear_paused_guests(stage)
+    move(first, second)
+    stage.await_health("critical", "may be a paused guest")
+    stage.expect(not lab.try_write("site-a"), "the server is closed")
+    witness.ctl_text("pause")
+    resume_at("a2")
+    witness.ctl_text("pause")
+    move(second, first)
+    resume_at("a1")
+    stage.nothing_moved()
 
 
 def start_copy(stage: Stage) -> str:
