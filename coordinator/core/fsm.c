@@ -82,7 +82,7 @@ void fsm_apply(struct state *s, uint64_t index, const struct command *c, struct 
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present) {
             update_verdicts(s, (service_id)i);
-            fsm_proof_follow(&s->services[i]);
+            fsm_proof_follow(s, &s->services[i]);
             standby_follow(s, (service_id)i);
             rival_follow(s, (service_id)i);
             fsm_drill_follow(s, &s->services[i]);

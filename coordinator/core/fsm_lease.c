@@ -265,13 +265,10 @@ static void withdraw_switch_off(struct operation *op)
 void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kind, const char *how)
 {
     service_id service = (service_id)(svc - s->services);
-    bool first = !certificate_any(&svc->proof, &svc->lease, NULL);
 
     certificate_give(&svc->proof, kind, svc->lease.epoch, s->applied_index);
     if (certificate_rows[kind].giver == GIVER_HOLDER)
         withdraw_switch_off(&svc->operation);
-    if (first && svc->operation.state == OPERATION_RUNNING)
-        svc->operation.certified_ms = s->now_ms;
     event_add(s, certificate_rows[kind].fact, service, svc->lease.site,
               operation_active(&svc->operation) ? svc->operation.id : 0, "%s\t%" PRIu64 "\t%s",
               certificate_kind_word(kind), svc->lease.epoch, how);
@@ -281,13 +278,19 @@ void fsm_certify_expiry(struct state *s, struct service *svc)
 {
     if (certificate_expiry_is_proof(&svc->lease) && svc->proof.kinds[CERT_EXPIRED].epoch != svc->lease.epoch &&
         !service_vetoed(svc))
-        fsm_certify(s, svc, CERT_EXPIRED, "");
+        fsm_certify(s, svc, CERT_EXPIRED, svc->config.accept_vm_pause ? "" : phrase_of(PHRASE_UNLESS_GUEST, "").facts);
 }
 
-void fsm_proof_follow(struct service *svc)
+void fsm_proof_follow(const struct state *s, struct service *svc)
 {
-    if (svc->operation.state == OPERATION_RUNNING && !certificate_any(&svc->proof, &svc->lease, NULL))
-        svc->operation.certified_ms = 0;
+    struct operation *op = &svc->operation;
+
+    if (op->state != OPERATION_RUNNING)
+        return;
+    if (!promotion_has_proof(svc))
+        op->certified_ms = 0;
+    else if (op->certified_ms == 0)
+        op->certified_ms = s->now_ms;
 }
 
 void fsm_lease_expired(struct state *s, const struct command *c, struct outcome *o)

@@ -243,9 +243,7 @@ uint64_t outage_question(const struct service *svc)
             run_tries(&op->runs[i]) > TAKEOVER_ATTEMPTS)
             return first + 2 + i;
     if (op->state == OPERATION_RUNNING && op->certified_ms == 0 &&
-        (!svc->lease.enforcement.enforcing || service_vetoed(svc)))
-        return first + 1;
-    if (op->state == OPERATION_RUNNING && op->kind == OPERATION_PROMOTE && promotion_needs_machine_off(svc))
+        (!svc->lease.enforcement.enforcing || service_vetoed(svc) || promotion_needs_machine_off(svc)))
         return first + 1;
     return op->state == OPERATION_PROPOSED ? first : 0;
 }

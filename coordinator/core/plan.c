@@ -157,6 +157,13 @@ void plan_prepare(struct operation *op)
     (void)operation_add_run(op, STEP_PREPARE, op->from);
 }
 
+/* Only a failover switches a machine off to save time. A promotion by hand does so only if it cannot go on otherwise. */
+static bool plans_switch_off(const struct service *svc, const struct operation *op)
+{
+    return op->kind != OPERATION_SWITCHOVER && service_switches_off(svc, op->from) &&
+           (!svc->config.accept_vm_pause || (op->kind == OPERATION_FAILOVER && service_off_proves(svc)));
+}
+
 void plan_begin(const struct state *s, struct operation *op)
 {
     const struct service_config *config = &s->services[op->service].config;
@@ -169,8 +176,7 @@ void plan_begin(const struct state *s, struct operation *op)
         (void)operation_add_run(op, STEP_FENCE, op->from);
     if (op->kind == OPERATION_SWITCHOVER)
         (void)operation_add_run(op, STEP_RECEIVE, op->to);
-    if (op->kind == OPERATION_FAILOVER && (!config->accept_vm_pause || service_off_proves(&s->services[op->service])) &&
-        service_switches_off(&s->services[op->service], op->from))
+    if (plans_switch_off(&s->services[op->service], op))
         (void)operation_add_run(op, STEP_SWITCH_OFF, op->from);
     if (op->kind == OPERATION_FAILOVER && old != NULL && old->watchdog_program[0] != '\0')
         (void)operation_add_run(op, STEP_WATCHDOG, op->from);

@@ -102,28 +102,21 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
     way_out(s, op, run->step, run->name, out);
 }
 
-/* The lease has ended, that is not enough, and no step will switch the machine off. */
-static bool has_only_the_clock(const struct service *svc, const struct operation *op)
+/* While its node is silent, the person can begin to look for the machine before the lease has run out. */
+static bool may_be_a_paused_guest(const struct state *s, const struct service *svc)
 {
-    return promotion_needs_machine_off(svc) && operation_run(op, STEP_SWITCH_OFF, SITE_NONE) == NULL;
-}
-
-/* It will come to that, so the person can begin to look for the machine while the lease runs out. */
-static bool will_have_only_the_clock(const struct state *s, const struct service *svc, const struct operation *op)
-{
-    return op->kind == OPERATION_PROMOTE && !svc->config.accept_vm_pause && !service_vetoed(svc) &&
-           !state_heard(s, svc->lease.holder) && !partner_fences(svc);
+    return promotion_ignores_expiry(svc) && !service_vetoed(svc) &&
+           (promotion_needs_machine_off(svc) || !state_heard(s, svc->lease.holder));
 }
 
 /* True: waiting will give the proof, and `outlook` says how soon. False: `outlook` says why waiting will not. */
-static bool proof_by_itself(const struct state *s, const struct operation *op, struct phrase *outlook)
+static bool proof_by_itself(const struct state *s, const struct service *svc, struct phrase *outlook)
 {
-    const struct service *svc = &s->services[op->service];
     bool runs = lease_runs(&svc->lease), promised = svc->lease.promises_ended_index == 0;
 
     if (!svc->lease.enforcement.enforcing)
         *outlook = phrase_of(PHRASE_PROOF_UNENFORCED, "");
-    else if (has_only_the_clock(svc, op) || will_have_only_the_clock(s, svc, op))
+    else if (may_be_a_paused_guest(s, svc))
         *outlook = phrase_of(PHRASE_PROOF_GUEST, "");
     else if (!runs && !(promised && state_promiser_heard(s, svc) != 0))
         *outlook = phrase_of(promised ? PHRASE_PROOF_PROMISED : PHRASE_PROOF_WROTE, "");
@@ -171,7 +164,7 @@ static void wait_for_proof(const struct state *s, const struct operation *op, st
     const struct service *svc = &s->services[op->service];
     const struct step_run *fence = operation_run(op, STEP_FENCE, SITE_NONE);
     struct phrase outlook;
-    bool soon = proof_by_itself(s, op, &outlook);
+    bool soon = proof_by_itself(s, svc, &outlook);
 
     out->what = phrase_of(PHRASE_WAIT_PROOF, "%s\t%s\t%s", state_site_name(s, op->from), outlook.facts,
                           fence != NULL ? fence->detail.facts : "");
@@ -210,7 +203,7 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
                  op->id, state_site_name(s, op->to), svc->config.name, svc->config.name);
         return;
     }
-    if (op->state == OPERATION_RUNNING && !certificate_any(&svc->proof, &svc->lease, NULL)) {
+    if (op->state == OPERATION_RUNNING && !promotion_has_proof(svc)) {
         wait_for_proof(s, op, out);
         return;
     }
@@ -218,10 +211,6 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
         out->what = phrase_of(PHRASE_WAIT_STANDBY, "%s", why.facts);
         text_set(out->way_out, sizeof out->way_out, "%s", is_severing(s, op) ? WAIT_FOR_REPLAY : "");
         way_out(s, op, STEP_SEVER, "", out);
-        return;
-    }
-    if (op->state == OPERATION_RUNNING && has_only_the_clock(svc, op)) {
-        wait_for_proof(s, op, out);
         return;
     }
     for (unsigned i = 0; i < op->run_count;

@@ -187,7 +187,7 @@ struct service_config {
     enum replication replication;
     uint32_t tier;   /* 1 is the most critical */
     site_id primary; /* counts for the first grant only */
-    /* An asynchronous service on virtual machines needs this for mode auto (docs/safety.md, Limits). */
+    /* Without this, an expiry alone lets no other server open (docs/safety.md, Limits). */
     bool accept_vm_pause;
     uint64_t max_lag_bytes; /* the standby may lack this much acknowledged WAL and still be promoted */
     struct drills_config drills;

@@ -52,13 +52,15 @@ static const struct field site_fields[] = {
     FIELD(site_config, switch_off, "switch_off", TEXT,
           .help = "How a person switches this site's server off, or whom to call. coord shows this text to the person "
                   "who has to do it."),
-    FIELD(site_config, switch_off_program, "switch_off_program", TEXT, .shape = &shape_program, .example = "off-a1",
-          .hint =
-              "what it runs stands in the file of each node of the other sites, under programs: - { name: off-a1, run: "
-              "[ /usr/sbin/fence_ipmilan ], options: [ ip=10.0.0.9 ] }; here write switch_off_program: off-a1",
-          .help = "A fence agent that switches off the machine of this site's PostgreSQL server. The nodes at the "
-                  "other sites list it under `programs`. A failover waits for the agent unless the service says "
-                  "`accept_vm_pause`. If this site's node has a `machine_id`, \"off\" ends the wait for the lease."),
+    FIELD(
+        site_config, switch_off_program, "switch_off_program", TEXT, .shape = &shape_program, .example = "off-a1",
+        .hint =
+            "what it runs stands in the file of each node of the other sites, under programs: - { name: off-a1, run: "
+            "[ /usr/sbin/fence_ipmilan ], options: [ ip=10.0.0.9 ] }; here write switch_off_program: off-a1",
+        .help =
+            "A fence agent that switches off the machine of this site's PostgreSQL server. The nodes at the "
+            "other sites list it under `programs`. A failover or promotion waits for the agent unless the service says "
+            "`accept_vm_pause`. If this site's node has a `machine_id`, \"off\" ends the wait for the lease."),
     FIELD_LIST(site_config, switch_off_else, switch_off_else_count, "switch_off_else", TEXTS, .shape = &shape_program,
                .help =
                    "Fence agents for the outlets that feed the machine, tried all at once when `switch_off_program` "
@@ -252,8 +254,8 @@ static const struct field service_fields[] = {
                   "this key only says where `coordctl failback` goes."),
     FIELD(service_config, accept_vm_pause, "accept_vm_pause", BOOL, .fallback = "false",
           .help = "A hypervisor that pauses or reverts a guest may freeze the guest's clock. true accepts that risk; "
-                  "without it, the end of the lease does not prove that a lost primary has stopped, so a move needs a "
-                  "partner in sync, a `switch_off_program`, or `coordctl approve --fenced`."),
+                  "without it, the end of the lease does not prove that a lost primary has stopped. A move then needs "
+                  "that primary's node, a partner in sync, a `switch_off_program`, or `coordctl approve --fenced`."),
     FIELD(service_config, replication, "replication", ENUM, .words = replication_words, .fallback = "async",
           .help = "async: a failover may lose the last writes. sync: a write is acknowledged only when a standby has "
                   "it, so without a standby no write is. sync_degradable: like sync while a standby confirms, "

@@ -14,12 +14,26 @@ bool promotion_needs_machine_off(const struct service *svc)
     return !svc->config.accept_vm_pause && certificate_rests_on_clocks(&svc->proof, &svc->lease);
 }
 
+bool promotion_ignores_expiry(const struct service *svc)
+{
+    const struct operation *op = &svc->operation;
+
+    return !svc->config.accept_vm_pause && op->kind != OPERATION_SWITCHOVER && !partner_fences(svc) &&
+           operation_run(op, STEP_SWITCH_OFF, SITE_NONE) == NULL;
+}
+
+bool promotion_has_proof(const struct service *svc)
+{
+    return certificate_any(&svc->proof, &svc->lease, NULL) &&
+           !(promotion_needs_machine_off(svc) && promotion_ignores_expiry(svc));
+}
+
 bool promotion_holder_may_wake(const struct service *svc, node_id asks)
 {
     return asks != svc->lease.holder && promotion_needs_machine_off(svc);
 }
 
-/* An operation without the step, such as a promotion by hand, waits for another proof or for a person's word. */
+/* An operation without the step waits for another proof, or for a person's word. */
 static bool waits_for_the_machine(const struct service *svc, const struct operation *op)
 {
     const struct step_run *off = operation_run(op, STEP_SWITCH_OFF, SITE_NONE);
@@ -51,6 +65,10 @@ bool promotion_allowed(const struct state *s, const struct operation *op, epoch_
         text_set(why, capacity_bytes, "%s is not the candidate", state_site_name(s, site));
         return false;
     }
+    /* The report must name what the promotion has rested on. */
+    if (*kind == CERT_EXPIRED && !svc->config.accept_vm_pause &&
+        certificate_counts(&svc->proof, CERT_OPERATOR, &svc->lease))
+        *kind = CERT_OPERATOR;
     return true;
 }
 

@@ -13,6 +13,11 @@ bool promotion_allowed(const struct state *s, const struct operation *op, epoch_
 /* A guest that its hypervisor pauses may acknowledge a write long after its lease has ended. True: the proof depends on that machine's clock, and the service
  * has no accept_vm_pause. The promotion then waits until the machine is off, or for another proof. */
 bool promotion_needs_machine_off(const struct service *svc);
+/* The service's operation has no use for an expiry: there is no accept_vm_pause, and no step that switches the machine off or severs a partner. It waits for
+ * the old primary's node or a person, and its standbys go on receiving. */
+bool promotion_ignores_expiry(const struct service *svc);
+/* A certificate counts with which the service's operation can go on. */
+bool promotion_has_proof(const struct service *svc);
 /* `asks` is another node than the last holder, whose guest may only be paused. It gets no lease for another life of the server: that may be a copy, even in a
  * directory that looks the same. A partner is no help, since it may still follow the first server. */
 bool promotion_holder_may_wake(const struct service *svc, node_id asks);

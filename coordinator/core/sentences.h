@@ -209,6 +209,7 @@
     X(PHRASE_PROOF_UNENFORCED, "proof_unenforced", "its PostgreSQL does not enforce the lease, so waiting is not enough") \
     X(PHRASE_PROOF_PROMISED, "proof_promised", "it may still write without a leader, and no standby's coordd is in contact to rule that out") \
     X(PHRASE_PROOF_GUEST, "proof_guest", "it may be a paused guest that wakes and writes on, and the service has no accept_vm_pause") \
+    X(PHRASE_UNLESS_GUEST, "unless_guest", "unless it is a paused guest") \
     X(PHRASE_PROOF_WROTE, "proof_wrote", "it wrote after its lease had ended") \
     X(PHRASE_WAIT_PERSON, "wait_person", "a person (step {step} at {site})[; last try: {detail}]") \
     X(PHRASE_WAIT_STEP, "wait_step", "{what} (step {step} at {site})[; {hindrance}][; last try: {detail}]") \

@@ -71,4 +71,5 @@ def a_promotion_waits_for_a_persons_word_where_the_old_primary_may_be_a_paused_g
     command = re.search(r"switch the old primary off, then coordctl (approve .*)", witness.service()["way_out"])[1]
     witness.ctl_text(*command.split(), timeout_s=60)
     stage.moved()
+    stage.expect(stage.operations()[0]["certificate"] == "OPERATOR", "the report names the person's word as the proof")
     stage.counts(lost=0)

@@ -54,29 +54,41 @@ static void assert_waits_for(struct core *k, const char *what, const char *way_o
 TEST_ON(a_promotion_by_hand_does_not_trust_a_guests_clock_either, struct core *k)
 {
     core_app(k)->config.accept_vm_pause = false;
-    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
     core_lose_a(k);
+    assert_true(core_event_says(k, EVENT_CERTIFICATE, "(unless it is a paused guest)"));
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_VM_PAUSE), k);
-    assert_waits_for(k, "a standby", "coordctl abort");
-    assert_accepted(core_step(k, STEP_SEVER, B), k);
+    assert_refused(core_assign(k, STEP_SEVER, B), k); /* the guest may wake, and write what the standby should get */
     assert_refused(core_promote(k, B), k);
     core_expect_reason(k, "the machine of site-a is not known to be off");
     assert_waits_for(k, "it may be a paused guest", "switch the old primary off, then coordctl approve ");
     assert_int_not_equal(outage_question(core_app(k)), 0);
+    core_pass(k, 60000);
     assert_accepted(core_vouch(k), k);
     assert_int_equal(outage_question(core_app(k)), 0);
-    assert_accepted(core_promote(k, B), k);
+    assert_int_equal(core_operation(k)->certified_ms, k->state.now_ms);
+    assert_accepted(core_step(k, STEP_SEVER, B) && core_promote(k, B), k);
+    assert_int_equal(core_operation(k)->certificate, CERT_OPERATOR);
 }
 
 TEST_ON(a_guest_that_wakes_is_fenced_by_its_node_and_needs_no_person, struct core *k)
 {
     core_app(k)->config.accept_vm_pause = false;
     core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_step(k, STEP_SEVER, B), k);
-    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_heard(k, NODE_A, true), k);
     assert_waits_for(k, "it may be a paused guest", "--fenced");
-    assert_accepted(core_step(k, STEP_FENCE, A), k);
-    assert_accepted(core_promote(k, B), k);
+    assert_accepted(core_step(k, STEP_FENCE, A) && core_step(k, STEP_SEVER, B) && core_promote(k, B), k);
+}
+
+/* Status advises it during hold_down, so it must not end worse than the failover that it replaces. */
+TEST_ON(a_promotion_by_hand_switches_the_machine_off_as_the_failover_would, struct core *k)
+{
+    core_app(k)->config.accept_vm_pause = false;
+    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    core_lose_a(k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_step(k, STEP_SEVER, B), k);
+    assert_refused(core_promote(k, B), k);
+    assert_int_equal(outage_question(core_app(k)), 0);
+    assert_accepted(core_step(k, STEP_SWITCH_OFF, A) && core_promote(k, B), k);
 }
 
 TEST_ON(the_person_hears_of_the_guest_while_its_lease_still_runs_out, struct core *k)
@@ -243,15 +255,15 @@ TEST_ON(a_third_site_switches_off_when_the_target_is_silent, struct core *k)
     assert_int_equal(plan_run_node(&k->state, core_operation(k), off), NODE_C);
 }
 
-TEST_ON(only_a_failover_that_needs_it_plans_to_end_a_machine, struct core *k)
+TEST_ON(only_a_move_that_needs_it_plans_to_end_a_machine, struct core *k)
 {
     static const struct {
         enum operation_kind kind;
         bool accept_vm_pause, has_program, switches_off;
     } rows[] = {
-        { OPERATION_FAILOVER, false, true, true },    { OPERATION_FAILOVER, true, true, false },
-        { OPERATION_FAILOVER, false, false, false },  { OPERATION_PROMOTE, false, true, false },
-        { OPERATION_SWITCHOVER, false, true, false },
+        { OPERATION_FAILOVER, false, true, true },   { OPERATION_FAILOVER, true, true, false },
+        { OPERATION_FAILOVER, false, false, false }, { OPERATION_PROMOTE, false, true, true },
+        { OPERATION_PROMOTE, true, true, false },    { OPERATION_SWITCHOVER, false, true, false },
     };
     struct service_config *config = &core_app(k)->config;
 
