@@ -158,6 +158,9 @@ ask_primary() {
     fi
 }
 
+# Prints where the new primary's history leaves that timeline. Nothing: it does not pass through it, or the server does not answer.
+end_of_timeline() { by_replication "TIMELINE_HISTORY $timeline" 2>/dev/null | sed '1s/^[^ ]* //' | awk -v line="$1" '$1 == line { print $2 }' || true; }
+
 # Until the new primary has a checkpoint on its own timeline, pg_rewind of PostgreSQL 15 finds nothing to do, and the old server keeps rows that no other has.
 # coord orders a checkpoint after each promotion.
 may_rewrite() {
@@ -228,16 +231,17 @@ stop_server() {
     # pg_rewind must learn whether hint bits were logged, not whether the files say so now.
     settings+=(-c "wal_log_hints=$(control "$data" 'wal_log_hints setting')")
     rm -f "$data/recovery.signal" # with it the server would promote itself
-    mkdir -p "$lost"
     alone template1 </dev/null
     # Only lease_guard lifts a seal for the single-user runs that follow.
     [[ -z $parted || $("$bin/postgres" -C shared_preload_libraries -D "$data" "${settings[@]}") != *lease_guard* ]] || touch -d "@$seal_time" "$data/standby.signal"
 }
 
 # Runs the SQL on standard input in the old server, in single-user mode: nobody can connect, and nothing is committed.
+# It exits with 0 after an error, so only its output tells. That goes into no file, which a full disk would leave empty.
 alone() {
-    "$bin/postgres" --single -j -D "$data" "${settings[@]}" -- "$1" >/dev/null 2>"$lost/log" && ! grep -q 'ERROR: ' "$lost/log" ||
-        fail "the old server cannot be read: $(grep -m1 'ERROR: \|FATAL\|PANIC' "$lost/log" || tail -1 "$lost/log")"
+    local log
+    log=$("$bin/postgres" --single -j -D "$data" "${settings[@]}" -- "$1" 2>&1 >/dev/null) && [[ $log != *'ERROR: '* ]] ||
+        fail "the old server cannot be read: $(sed -n '/ERROR: \|FATAL\|PANIC/ { p; q }; $p' < <(echo "$log"))"
 }
 
 # Prints "TIMELINE BEGIN END" for each of this server's timelines since its history parted from the new primary's. END is "-" for the last timeline.
@@ -730,8 +734,9 @@ await_streaming() {
     SECONDS=0
     while "$bin/pg_ctl" status -D "$data" >/dev/null; do
         query=$(streamed_timeline)
-        seen=$(at_standby "$query")
+        seen=$(at_standby "SELECT CASE WHEN pg_is_in_recovery() THEN ($query) ELSE -1 END")
         [ "$seen" != "$timeline" ] || return 0
+        [ "$seen" != -1 ] || fail "somebody has started the old server again meanwhile"
         [[ $SECONDS -lt 20 || $(replay_waits_for) != RecoveryApplyDelay ]] || fail "$delayed"
         [ $SECONDS -lt 900 ] || fail "it runs as a standby, and receives nothing: see its own log; if WAL 'has already been removed', make a new copy"
         sleep 0.5
@@ -751,7 +756,7 @@ replay_waits_for() { at_standby "SELECT wait_event FROM pg_stat_activity WHERE b
 # writes may be waiting for it. A standby that follows through a slow archive is past that end, too.
 stands_still() {
     local seen query position before='' patience=20 fork
-    fork=$(by_replication "TIMELINE_HISTORY $timeline" 2>/dev/null | sed '1s/^[^ ]* //' | awk -v own="$own_timeline" '$1 == own { print $2 }') || true
+    fork=$(end_of_timeline "$own_timeline")
     SECONDS=0
     while [ $SECONDS -lt $patience ]; do
         query=$(streamed_timeline) || exit
@@ -779,7 +784,11 @@ has_parted() {
     "$bin/pg_ctl" stop -w -t 60 -m fast -D "$data" >/dev/null || fail "the standby does not stop"
     ! plan=$(rewind "$data" --dry-run 2>&1) || { ! grep -q 'no rewind required' <<<"$plan"; return; }
     ! grep -q 'could not find previous WAL record' <<<"$plan" || fail "its WAL is not the primary's, as after a restore there: make a new copy"
-    [[ $plan =~ $other_type ]]
+    [[ ! $plan =~ $other_type ]] || return 0
+    forget_recovery_target
+    start_on_own_timeline
+    ! stands_still || fail "it does not follow, and pg_rewind cannot tell why: $(tail -1 <<<"$plan")"
+    return 1
 }
 
 # lease_guard keeps a seal only at a server that is out of recovery, so stop_server writes it. If the run fails before that, the server is a standby again.
@@ -799,6 +808,14 @@ start_on_own_timeline() {
     start_server
 }
 
+# Its writes were saved from where it had parted from an earlier new primary. If this one has less, the rest is only in the directory that was moved aside.
+has_more_than_was_saved() { # SAVE
+    local end
+    [[ -d $written && $1 =~ /timeline-([0-9]+)-from-([0-9A-F]+)-([0-9A-F]+)$ ]] || return 1
+    end=$(end_of_timeline "${BASH_REMATCH[1]}")
+    [ "$(number "${end:-0/0}")" -lt "$(number "${BASH_REMATCH[2]}/${BASH_REMATCH[3]}")" ]
+}
+
 # A primary has a standby.signal too, its seal; the file's modification time tells the two apart.
 is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.signal")" != "$seal_time" ]; }
 
@@ -815,12 +832,15 @@ at_primary "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots
     SELECT pg_create_physical_replication_slot('$slot', true) WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = '$slot')" >/dev/null
 check_own_volumes
 why='an earlier try broke off' how=copied
+# Somebody may have started it as a primary just before an earlier run gave it the file.
+! is_standby || [ "$(at_standby 'SELECT pg_is_in_recovery()')" != f ] || treat_as_old_primary
 if is_standby; then # an earlier run got this far, perhaps following another primary
     how='it is a standby'
     follow_primary "$data"
     "$bin/pg_ctl" reload -D "$data" >/dev/null 2>&1 || start_on_own_timeline
     if stands_still; then
         spare_held_replay
+        at_standby CHECKPOINT >/dev/null # else a start after a crash would take the new timeline, and pass over what only it has
         may_rewrite
         if has_parted; then treat_as_old_primary; else forget_recovery_target; fi
     fi
@@ -877,11 +897,14 @@ restore_space_folders
 start_server
 await_streaming
 save=$(readlink "$begun/saved" || true) # an earlier run may have saved it
+kept=
+! has_more_than_was_saved "$save" || kept=$save.directory
 [ -f "$save/ledger" ] || save=           # unless that run failed, and a person has done the rest
 said=$([ -z "$save" ] || head -1 "$save/ledger")
 [ -z "$save" ] || [ -s "$save/transactions" ] || { rm -rf "$save"; said=${said%%: see *}; }
 ! mountpoint -q --nofollow "$written/pg_wal" || fail "it streams, but a volume is still mounted at $written/pg_wal: unmount it there"
-rm -rf "$begun" "$lost/log"
+[ -z "$kept" ] || { mv -T --backup=numbered "$begun" "$kept"; said+="${said:+; }this primary lacks older writes, too: their WAL is in $kept, with all else that is left of the old directory"; }
+rm -rf "$begun"
 rmdir "$lost" 2>/dev/null || true
 [ ! -d "$lost/unarchived" ] || said+="${said:+; }WAL that it had not archived is in $lost/unarchived: archive it, or take a new base backup"
 [ "$how" != copied ] || said+="${said:+; }why it was not rewound: $why"

@@ -60,7 +60,7 @@ class Pair(unittest.TestCase):
 
     def command(self, **changed):
         primary = changed.get("primary", f"host={self.new.directory} port=5432 user=postgres")
-        scripts = {name: text for name, text in changed.items() if name.startswith("pg_")}
+        scripts = {name: text for name, text in changed.items() if name.startswith(("pg_", "psql"))}
         return [changed.get("script", REJOIN), changed.get("data", self.old.data), self.programs(scripts) if scripts else BIN, primary, changed.get("local", self.old).dsn(), "site_a",
                 os.path.join(BIN, "pg_ctl"), "-D", self.old.data, "-l", self.old.log_path, "-w", "start"]
 

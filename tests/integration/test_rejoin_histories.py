@@ -9,7 +9,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from test_lease_guard_support import BIN, SEGMENT_BYTES, kill, run_as_account, wait_until
+from test_lease_guard_support import BIN, SEGMENT_BYTES, kill, run, run_as_account, wait_until
 from test_rejoin import Pair
 
 SEAL_TIME = 946684800
@@ -49,6 +49,58 @@ class HistoriesTest(Pair):
         self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
         self.assert_whole()
         self.assert_saved()
+
+    def part_from_a_third(self):
+        """The third server has received more than the new primary, and is the one to rejoin."""
+        third = self.server(copy_of=self.old, settings={"bgwriter_lru_maxpages": "0"})
+        self.part(also=lambda: wait_until(lambda: third.sql("SELECT count(*) FROM orders WHERE word = 'changed'")[0][0] == 1, "the third server has them"))
+        self.old = third
+
+    def test_a_standby_that_has_parted_keeps_its_rows_through_a_crash_between_two_tries(self):
+        """It knows the new timeline by then, and nothing on its disk says how far it had replayed."""
+        self.part_from_a_third()
+        self.assertIn("does not stop", self.rejoin(pg_ctl=f'[ "$1" != stop ] && exec {BIN}/pg_ctl "$@"').stdout)
+        self.old.stop("immediate")
+        run("pg_ctl", "-D", self.old.data, "-l", self.old.log_path, "-w", "start", check=False)  # as its unit does
+        self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
+        self.assert_saved()
+
+    def test_a_standby_runs_again_when_pg_rewind_cannot_tell_whether_it_has_parted(self):
+        """If the new primary is lost just then, this is the last whole copy."""
+        self.part_from_a_third()
+        self.assertRegex(self.rejoin(pg_rewind="echo no route to host; exit 1").stdout, "cannot tell why: no route to host")
+        self.assertEqual(self.old.sql("SELECT count(*) FROM orders WHERE id > 2000"), [(2,)])
+
+    def test_a_directory_that_was_moved_aside_is_kept_if_the_next_primary_has_less(self):
+        """The new primary is lost during the rewind, and a person forces a standby that was behind."""
+        third = self.server(copy_of=self.old)
+        third.stop()
+        self.old.sql("INSERT INTO orders VALUES (1500, 'not at the third')")
+        self.part()
+        self.assertNotEqual(self.rejoin(pg_rewind=f'[ "$4" = --dry-run ] && exec {BIN}/pg_rewind "$@"').returncode, 0)
+        self.new.stop("immediate")
+        third.configure({"recovery_target_timeline": "current"})
+        run_as_account("cp", f"{self.new.data}/pg_wal/00000002.history", f"{third.data}/pg_wal")
+        third.start()
+        third.sql("SELECT pg_promote()")
+        third.must_open(epoch=3)
+        self.new = third
+        self.assertRegex(self.rejoin().stdout, "copied; it streams on timeline 3; .*this primary lacks older writes, too")
+        self.assertTrue(glob.glob(f"{self.old.data}.lost/timeline-*.directory/data/pg_wal/00000001*"))
+        self.assert_saved()
+
+    def test_a_server_that_was_started_just_before_it_got_its_standby_signal(self):
+        self.part(lost=False)
+        self.old.start()
+        run_as_account("touch", f"{self.old.data}/standby.signal")
+        self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
+        self.assert_whole()
+
+    def test_a_start_at_that_moment_ends_the_try_at_once(self):
+        self.part(lost=False)
+        start = f"{BIN}/pg_ctl -D {self.old.data} -l {self.old.log_path} -w start >/dev/null 9>&-"
+        said = self.rejoin(psql=f'[[ $* != *encode* ]] || {start}; exec {BIN}/psql "$@"').stdout
+        self.assertIn("somebody has started the old server again meanwhile", said)
 
     def test_a_checkpoint_of_its_own_before_the_fork_is_not_taken_for_the_primarys(self):
         """Its host has come back from a snapshot. The first try ends its crash recovery with that checkpoint."""

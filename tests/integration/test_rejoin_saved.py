@@ -54,6 +54,7 @@ class SavedTest(Pair):
     def test_nothing_is_rewound_while_rows_cannot_be_read(self):
         self.old.sql("CREATE TABLE t (id int)")
         self.part(also=lambda: (self.old.sql("INSERT INTO t VALUES (1)"), self.old.sql("BEGIN; LOCK t; PREPARE TRANSACTION 'x'")))
+        run_as_account("bash", "-c", 'mkdir "$0" && ln -s /dev/null "$0/log"', f"{self.old.data}.lost")  # on a full disk no file keeps the error
         self.assertRegex(self.rejoin().stdout, "the old server cannot be read: .*lock timeout")
         self.assertEqual(glob.glob(f"{self.old.data}.lost/*/ledger"), [])
 
