@@ -228,7 +228,8 @@ static enum status lock_file_read(const struct directory *d, struct lock_file *l
     /* A number out of range, cut to a pid_t, could become 0, -1 or another process. */
     lock->postmaster = pid >= -INT_MAX && pid <= INT_MAX ? (pid_t)labs(pid) : 0;
     if (lock->postmaster == 0)
-        return error_set(err, STATUS_FAILED, "%s holds no process id: a server may be starting", path);
+        return error_set(err, STATUS_FAILED,
+                         "%s holds no process id: a server may be starting; if none is, remove that file", path);
     return STATUS_OK;
 }
 
@@ -336,11 +337,11 @@ static enum status inspect(const struct directory *d, struct processes *found, s
     struct lock_file lock;
     struct control control;
     bool memory_seen;
+    enum status read = lock_file_read(d, &lock, err);
 
-    if (lock_file_read(d, &lock, err) != STATUS_OK)
-        return err->status;
-    data_dir_signs(d->path, lock.postmaster != 0, state);
-    if (processes_find(d, found, err) != STATUS_OK || processes_are_here(d, found, err) != STATUS_OK ||
+    data_dir_signs(d->path, lock.postmaster != 0, state); /* also after an error: broken glass must end a rejoin */
+    if (read != STATUS_OK || processes_find(d, found, err) != STATUS_OK ||
+        processes_are_here(d, found, err) != STATUS_OK ||
         memory_attached(d, &lock, &state->attached_count, &memory_seen, err) != STATUS_OK)
         return err->status;
     state->process_count = found->count;

@@ -104,6 +104,8 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
     r->look = NULL;
     if (state->glass_broken && r->scope == REJOIN_ORDERED)
         log_failure(r, "lease_guard.break_glass is in data_dir; remove it, and type coordctl rejoin again");
+    else if (err != NULL && !state->rejoining && r->scope == REJOIN_ORDERED)
+        log_failure(r, err->text);
     /* A person may have broken the glass since a try that failed. */
     r->config.looked(r->config.ctx,
                      !state->glass_broken && (state->rejoining || (err == NULL && is_meant(state, r->scope))),

@@ -83,6 +83,32 @@ static void on_log(void *ctx, enum log_level level, const char *line)
     text_set(logged, sizeof logged, "%s", line);
 }
 
+TEST(an_empty_lock_file_hides_neither_the_glass_nor_why_an_order_does_nothing)
+{
+    bool old = true;
+    struct rejoiner *r = rejoiner_create(&(struct rejoiner_config){ .loop = &loop,
+                                                                    .child = { .supervise_path = "" },
+                                                                    .service = "app",
+                                                                    .site = "site-a",
+                                                                    .data_dir = data_dir,
+                                                                    .ctx = &old,
+                                                                    .looked = on_looked });
+
+    file_with("/postmaster.pid", "");
+    log_set_sink(on_log, NULL);
+    rejoiner_look(r, REJOIN_ORDERED);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_false(old);
+    assert_non_null(strstr(logged, "if none is, remove that file"));
+    file_with(".rejoining", "");
+    file_with("/lease_guard.break_glass", "");
+    rejoiner_look(r, REJOIN_OLD_PRIMARY);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    rejoiner_close(r, on_closed, NULL);
+    shell("rm %s.rejoining %s/lease_guard.break_glass %s/postmaster.pid", data_dir, data_dir, data_dir);
+    assert_false(old);
+}
+
 /* No process stands in the directory, so there is none to kill. */
 TEST(shared_memory_that_keeps_the_server_from_starting_is_told)
 {
