@@ -128,7 +128,9 @@ static enum chance chance_of(const struct state *s, const struct operation *op, 
     bool forced = run->site == op->to && ((op->overrides >> GATE_STANDBY) & 1u) != 0;
     bool fit =
         heard && own->word != OPINION_FAILED && own->obstacle == OBSTACLE_NONE && (own->role != ROLE_PRIMARY || forced);
-    bool tried = run->state == RUN_PENDING && run->attempt >= SEVER_TRIES;
+    /* Also during a later attempt: a fence agent needs a candidate for longer than the pause between two. */
+    bool tried = (run->state == RUN_PENDING && run->attempt >= SEVER_TRIES) ||
+                 (run->state == RUN_ASSIGNED && run->attempt > SEVER_TRIES);
 
     if (fit && has_branched(&s->services[op->service], op, run)) {
         *why = phrase_of(PHRASE_BRANCHED, "%s\t%" PRIu32, state_site_name(s, run->site), run->position.timeline);

@@ -428,7 +428,13 @@ TEST_ON(a_candidate_that_cannot_be_severed_does_not_hold_up_the_others, struct c
     sever_at(k, B, 1, 100);
     fail_sever_at(k, C, SEVER_TRIES - 1);
     assert_int_equal(candidate(k), SITE_NONE);
-    fail_sever_at(k, C, 1);
+    core_pass(k, 60000);
+    assert_accepted(core_assign(k, STEP_SEVER, C), k);
+    assert_int_equal(candidate(k), SITE_NONE);
+    assert_accepted(core_failed(k, STEP_SEVER, C), k);
+    assert_int_equal(candidate(k), B);
+    core_pass(k, 60000);
+    assert_accepted(core_assign(k, STEP_SEVER, C), k);
     assert_int_equal(candidate(k), B);
 }
 
