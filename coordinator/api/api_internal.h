@@ -139,8 +139,8 @@ void api_judge_operation(const struct state *s, const struct operation *op, stru
 void api_judge_runbook(const struct state *s, const struct operation *op, struct api_judgement *out);
 /* Puts `waits_for` and `way_out` into the view of an operation. */
 void api_put_wait(struct json_t *o, const struct state *s, const struct operation *op);
-/* If the way out is a promotion by hand while another move is open, appends the option that it needs. */
-void api_qualify_promote(const struct service *svc, struct api_judgement *out);
+/* If the way out is a promotion by hand, appends what that needs first. */
+void api_qualify_promote(const struct state *s, const struct service *svc, struct api_judgement *out);
 
 /* api_majority.c */
 /* True: without site `lost`, the voters that are heard now could elect no leader. `why` says so, with the repair. */

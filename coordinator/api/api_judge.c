@@ -404,12 +404,12 @@ static void judge_service(const struct state *s, service_id service, const struc
         (!api_primary_is_a_standby(s, svc) && api_judge_refusal(s, svc, promises, out)) ||
         judge_unattended(s, svc, promises, out) || judge_silence(s, service, promises, now_ms, out) ||
         judge_address(s, service, now_ms, out)) {
-        api_qualify_promote(svc, out);
+        api_qualify_promote(s, svc, out);
         return;
     }
     if (!api_judge_server(s, svc, out))
         judge_primary(s, &promises->links, service, now_ms, out);
-    api_qualify_promote(svc, out);
+    api_qualify_promote(s, svc, out);
     if (out->health != API_CRITICAL)
         judge_logins(s, svc, out);
     if (out->health == API_OK)

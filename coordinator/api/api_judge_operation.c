@@ -5,16 +5,27 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "core/gates.h"
 #include "core/partner.h"
 #include "core/plan.h"
 #include "core/verdict.h"
 
-void api_qualify_promote(const struct service *svc, struct api_judgement *out)
+void api_qualify_promote(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
-    if (svc->operation.state == OPERATION_PROMOTED && strstr(out->way_out, "coordctl promote") != NULL &&
-        strstr(out->way_out, "--force=operation") == NULL)
+    const struct operation *op = &svc->operation;
+    uint32_t firm;
+
+    if (strstr(out->way_out, "coordctl promote") == NULL)
+        return;
+    firm = gates_check(s, (service_id)(svc - s->services), svc->primary, OPERATION_PROMOTE, UINT32_MAX, s->now_ms);
+    if (op->state == OPERATION_PROMOTED && strstr(out->way_out, "--force=operation") == NULL)
         text_add(out->way_out, sizeof out->way_out,
-                 " (operation %" PRIu64 " is open, so promote needs --force=operation)", svc->operation.id);
+                 " (operation %" PRIu64 " is open, so promote needs --force=operation)", op->id);
+    if (op->state == OPERATION_WORKING && ((firm >> GATE_OPERATION) & 1u) != 0)
+        text_add(out->way_out, sizeof out->way_out,
+                 " (runbook %s is open, so promote needs coordctl abort %" PRIu64 " first)", op->runbook, op->id);
+    if (((firm >> GATE_ARMED) & 1u) != 0)
+        text_add(out->way_out, sizeof out->way_out, " (promote needs coordctl arm %s first)", svc->config.name);
 }
 
 static void judge_wait(const struct state *s, const struct operation *op, struct api_judgement *out)
@@ -68,7 +79,7 @@ void api_judge_operation(const struct state *s, const struct operation *op, stru
     judge_wait(s, op, out);
     if (op->state == OPERATION_PROMOTED)
         judge_first_write(s, &s->services[op->service], out);
-    api_qualify_promote(&s->services[op->service], out);
+    api_qualify_promote(s, &s->services[op->service], out);
 }
 
 /* The way out is the one that status gives, which knows more of a move than its plan does. */

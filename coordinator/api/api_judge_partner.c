@@ -1,6 +1,8 @@
 /* What the line about a service says of its synchronous standby. */
 #include "api/api_internal.h"
 
+#include <inttypes.h>
+
 #include "base/text.h"
 #include "core/partner.h"
 #include "core/standby.h"
@@ -91,8 +93,10 @@ void api_judge_partner(const struct state *s, const struct service *svc, const s
     } else if (partner_blocks(svc)) {
         api_say(out, API_CRITICAL, "primary %s acknowledges nothing: replication is sync, and ", primary);
         say_what_is_missing(s, svc, out);
-        text_add(out->way_out, sizeof out->way_out,
-                 "; to write without a standby, set replication: sync_degradable and coordctl apply");
+        text_add(out->way_out, sizeof out->way_out, "; to write without a standby, ");
+        if (svc->operation.state == OPERATION_PREPARING) /* the services file cannot be changed meanwhile */
+            text_add(out->way_out, sizeof out->way_out, "coordctl abort %" PRIu64 ", then ", svc->operation.id);
+        text_add(out->way_out, sizeof out->way_out, "set replication: sync_degradable and coordctl apply");
     } else if (partner_lost_unnoticed(s, svc)) {
         api_say(out, API_CRITICAL,
                 "primary %s acknowledges nothing: its standby %s does not stream, and the leader does not reach its "

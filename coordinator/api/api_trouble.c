@@ -342,16 +342,43 @@ void api_judge_other_standbys(const struct state *s, const struct service *svc, 
     }
 }
 
+/* A service that needs no lease keeps its machine on until the probes have found it lost. NULL: the node warns of no such service that `svc` would wait for. */
+static const struct service *troubled_neighbour(const struct state *s, const struct service *svc,
+                                                const struct api_trouble *trouble)
+{
+    if (svc->config.accept_vm_pause || svc->partner.in_sync)
+        return NULL;
+    for (const struct service *other = s->services; other < s->services + s->service_end; other++)
+        if (other->present && trouble->services[other - s->services] && !service_enforced(other) &&
+            other->lease.holder == svc->lease.holder)
+            return other;
+    return NULL;
+}
+
 void api_judge_troubles(const struct state *s, service_id service, const struct api_trouble *troubles,
                         struct api_judgement *out)
 {
-    for (unsigned i = 0; troubles != NULL && i < NODES_MAX; i++)
-        if (s->members[i].id != 0 && troubles[i].services[service]) {
+    const struct service *svc = &s->services[service], *other;
+    const char *primary = state_site_name(s, svc->primary);
+
+    for (unsigned i = 0; troubles != NULL && i < NODES_MAX; i++) {
+        const char *node = s->members[i].name;
+
+        if (s->members[i].id == 0)
+            continue;
+        if (troubles[i].services[service])
             api_say(out, API_WARNING, "primary %s; a failover may not work: node %s has a warning about this service",
-                    state_site_name(s, s->services[service].primary), s->members[i].name);
-            api_way_out(out, "coordctl status at node %s says what to fix", s->members[i].name);
-            return;
-        }
+                    primary, node);
+        else if ((other = troubled_neighbour(s, svc, &troubles[i])) != NULL)
+            api_say(out, API_WARNING,
+                    "primary %s; a failover may need a person: %s may keep the machine on, and node %s has a warning "
+                    "about it",
+                    primary, other->config.name, node);
+        else
+            continue;
+        api_way_out(out, "coordctl status at node %s says what to fix", node);
+        return;
+    }
 }
 
 void api_warn_of_troubles(const struct state *s, const struct api_node *node, struct json_t *warnings)

@@ -172,7 +172,8 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
 /* What is wrong with this node or the server beside it, but would not hold a failover up by itself. */
 static void describe_remark(struct daemon *d, service_id service, char *out, size_t capacity_bytes)
 {
-    const char *name = d->node.state->services[service].config.name;
+    const struct service_config *config = &d->node.state->services[service].config;
+    const char *name = config->name;
     const struct daemon_guard *guard = asked_guard(d, service);
     site_id own = node_site(&d->node);
     const char *secret = prober_secret_flaw(d->prober, service);
@@ -189,6 +190,12 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
                  name, d->config->local[guard - d->guards].data_dir, d->config->site);
     else if (prober_unlike_primary(d->prober, service, own, unlike, sizeof unlike))
         text_set(out, capacity_bytes, "after a move to %s, %s %s", d->config->site, name, unlike);
+    else if (guard != NULL && guard->rejoiner == NULL && config->replication == REPLICATION_SYNC &&
+             config->site_count > 2)
+        text_set(out, capacity_bytes,
+                 "after a move, the writes of %s may wait until you make the server at %s follow: give it `rejoin:` in "
+                 "%s, and restart coordd",
+                 name, d->config->site, d->config->allowed.file);
     else if (d->remote_file != NULL)
         text_set(out, capacity_bytes,
                  "%s would stop if the file server of %s were lost: keep that file on a local disk, and restart coordd",

@@ -4,6 +4,7 @@ from __future__ import annotations
 import shutil
 
 from lab.postgres import BIN, USER
+from lab.files import edit
 from tests.e2e.rejoins import await_whole
 from tests.e2e.scenario import Stage, scenario
 
@@ -79,3 +80,12 @@ def a_person_decides_when_a_standby_that_was_not_ready_is_far_ahead(stage: Stage
     node.ctl_text("promote", "site-b", timeout_s=60)
     stage.moved()
     holds(stage, "site-b", written)
+
+
+@scenario(suite="on-call", **{**THREE, "rejoins": False})
+def a_sync_service_is_told_that_nobody_would_make_its_standbys_follow(stage: Stage) -> None:
+    witness = stage.lab.node("site-c")
+    stage.expect("rejoin:" not in witness.ctl_text("status"), "an asynchronous service writes without them")
+    edit(stage.lab.services_file, "    mode: auto\n", "    mode: auto\n    replication: sync\n")
+    witness.ctl_text("apply", "-f", str(stage.lab.services_file))
+    stage.lab.until(lambda: "make the server at site-d follow: give it `rejoin:`" in str(witness.status()), 30, "a warning")

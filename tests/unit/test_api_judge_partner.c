@@ -2,6 +2,7 @@
 #include "core_fixture.h"
 
 #include "api/api_internal.h"
+#include "base/text.h"
 #include "core/partner.h"
 
 AROUND_EACH_TEST(core_setup, core_teardown);
@@ -28,6 +29,10 @@ TEST_ON(a_synchronous_service_without_its_partner_is_not_ok, struct core *k)
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_non_null(strstr(judge(k)->way_out, "replication: sync_degradable"));
     assert_says(judge(k)->way_out, "it streams, but is behind");
+    *core_operation(k) =
+        (struct operation){ .id = 7, .kind = OPERATION_SWITCHOVER, .state = OPERATION_PREPARING, .to = B };
+    assert_says(judge(k)->way_out, "coordctl abort 7, then set replication: sync_degradable");
+    *core_operation(k) = (struct operation){ 0 };
     core_app(k)->lease.enforcement.enforcing = false;
     assert_says(judge(k)->summary, "may acknowledge writes without a standby");
 }
@@ -302,6 +307,44 @@ TEST_ON(the_last_standby_is_offered_when_the_partner_is_lost_with_the_primary, s
     k->state.members[state_member_slot(&k->state, NODE_B)].heard = false;
     assert_says(judge(k)->summary, "site-b");
     assert_says(judge(k)->way_out, "to accept a loss: coordctl promote site-c -s app");
+}
+
+TEST_ON(a_promotion_is_advised_with_what_no_force_can_replace, struct core *k)
+{
+    core_app(k)->config.accept_vm_pause = false;
+    core_lose_a(k);
+    assert_string_equal(judge(k)->way_out, "coordctl promote site-b -s app");
+    *core_operation(k) =
+        (struct operation){ .id = 7, .kind = OPERATION_RUNBOOK, .state = OPERATION_WORKING, .runbook = "restore" };
+    assert_says(judge(k)->way_out, "(runbook restore is open, so promote needs coordctl abort 7 first)");
+    text_set(core_app(k)->config.on_leave, NAME_MAX_BYTES, "restore");
+    assert_null(strstr(judge(k)->way_out, "abort"));
+    core_app(k)->armed = false;
+    assert_says(judge(k)->way_out, "(promote needs coordctl arm app first)");
+}
+
+/* If a witness cannot probe it, nobody finds it lost, and the machine is never switched off. */
+TEST_ON(a_warning_about_a_service_that_keeps_the_machine_on_is_one_about_its_neighbour, struct core *k)
+{
+    static struct api_trouble troubles[NODES_MAX];
+    struct service *other = &k->state.services[APP + 1];
+    const struct api_promises promises = { .serving = SERVING_BY_LOG, .troubles = troubles };
+    struct api_judgement out;
+
+    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    *other = *core_app(k);
+    text_set(other->config.name, sizeof other->config.name, "shop");
+    k->state.service_end = APP + 2;
+    for (unsigned spared = 0; spared <= 5; spared++) {
+        core_app(k)->config.accept_vm_pause = spared == 0;
+        core_app(k)->partner = (struct partner){ .site = B, .in_sync = spared == 1 };
+        other->paused = spared != 2;
+        other->lease.holder = spared == 3 ? NODE_B : NODE_A;
+        troubles[state_member_slot(&k->state, NODE_C)].services[APP + 1] = spared != 4;
+        api_judge(&k->state, APP, &promises, k->now_ms, &out);
+        assert_int_equal(out.health, spared < 5 ? API_OK : API_WARNING);
+    }
+    assert_says(out.summary, "shop may keep the machine on");
 }
 
 /* The services file cannot be changed while the proposal stands. */
