@@ -17,7 +17,7 @@ _Static_assert(CHILD_ENV_MAX >= VARIABLES_OF_OURS + ALLOWED_WORDS_MAX, "every va
 
 struct deploy_command {
     char path[ALLOWED_WORD_MAX_BYTES]; /* of the program, for messages */
-    bool hides_output;
+    const char *hides;
     deploy_cb done;
     void *ctx;
 };
@@ -46,10 +46,13 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
         error_set(&failed, STATUS_FAILED, "%s: exit code %d", TEXT_SHORT(d->path, 80), result->exit_code);
     if (failed.status != STATUS_OK) {
         child_last_words(result, said, sizeof said - strlen(failed.text) - strlen(between));
-        if (d->hides_output && said[0] != '\0')
+        if (said[0] == '\0' || d->hides == NULL ||
+            (strstr(result->errors, d->hides) == NULL && strstr(result->output, d->hides) == NULL))
+            text_add(failed.text, sizeof failed.text, "%s%s", said[0] != '\0' ? between : silent, said);
+        else if (d->hides[0] == '\0')
             text_add(failed.text, sizeof failed.text, "; to see its output, run it by hand or set show_output");
         else
-            text_add(failed.text, sizeof failed.text, "%s%s", said[0] != '\0' ? between : silent, said);
+            text_add(failed.text, sizeof failed.text, "%s%s", between, d->hides);
     }
     d->done(d->ctx, error_or_null(&failed));
     free(d);
@@ -80,7 +83,7 @@ struct child *deploy_command_begin(uv_loop_t *loop, const struct child_config *c
     (void)snprintf(epoch, sizeof epoch, "COORD_EPOCH=%" PRIu64, request->epoch);
     (void)snprintf(operation, sizeof operation, "COORD_OPERATION=%" PRIu64, request->operation);
     (void)snprintf(argument, sizeof argument, "COORD_ARGUMENT=%s", request->argument != NULL ? request->argument : "");
-    *d = (struct deploy_command){ .hides_output = request->hides_output, .done = done, .ctx = ctx };
+    *d = (struct deploy_command){ .hides = request->hides, .done = done, .ctx = ctx };
     text_set(d->path, sizeof d->path, "%s", program->run[0]);
     return child_begin(loop, config, &run, on_child, d);
 }

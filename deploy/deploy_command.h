@@ -18,7 +18,8 @@ struct deploy_request {
     const char *argument; /* what a person told the runbook; NULL: nothing */
     int64_t t0_us;        /* clock_now_us() from which the deadline counts */
     uint32_t deadline_ms;
-    bool hides_output; /* the output may hold a secret, so an error does not quote it */
+    /* Output with this text in it may hold a secret, so an error quotes no more of it than this text. "": any output; NULL: none. Borrowed until `done`. */
+    const char *hides;
     /* NULL, or OUTPUT_MAX_BYTES that are borrowed until `done`: the last line of a program with show_output. */
     char *output;
 };

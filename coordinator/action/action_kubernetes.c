@@ -488,7 +488,7 @@ static void next(struct attempt *a)
         say(&program, said, sizeof said);
         step_waits(a, "%s", said);
         a->output[0] = '\0';
-        step_program(a, &program, false, on_ended);
+        step_program(a, &program, NULL, on_ended);
     } else if (step_removes(a)) {
         step_end_ok(a, "its objects are deleted, and %s has no pods", keys->name_space);
     } else if (a->checks) {

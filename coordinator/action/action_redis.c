@@ -41,6 +41,7 @@ static const char *const commands[] = { "promote", "ping", "flush", "follow", NU
 #define HAS_COPY FAIL_IF(NEVER_LINKED, "no link to its primary since its start")
 #define EMPTY "has no copy" /* a replica that has loaded its own dump has one */
 #define NOT_EMPTY READS_INFO FAIL_IF(NEVER_LINKED " and not " INFO_HAS(":keys="), EMPTY)
+#define QUOTES_LOGIN "'AUTH'"  /* a server that does not know that command quotes the password after it */
 #define NO_EVAL "redis.pcall(" /* "unknown command" quotes the script; only the end of that error is kept */
 #define AT_STALE "#!lua flags=allow-stale,no-writes\n" /* for replica-serve-stale-data no, since Redis 7.0 */
 #define LEADS FAIL_IF(INFO_HAS("role:slave"), "Redis is a replica here, and takes no writes")
@@ -236,9 +237,8 @@ static void on_ended(struct attempt *a, const struct error *err)
 {
     struct redis_keys *keys = a->with; /* the attempt's own copy */
 
-    if (err != NULL && (strstr(err->text, "NOAUTH") != NULL || strstr(err->text, "'AUTH'") != NULL) &&
+    if (err != NULL && (strstr(err->text, "NOAUTH") != NULL || strstr(err->text, QUOTES_LOGIN) != NULL) &&
         strstr(err->text, "WRONGPASS") == NULL) {
-        /* A server that does not know AUTH quotes the password. */
         step_end_failed(a, "Redis takes no login by secret %s: check its password, and that AUTH is not renamed",
                         keys->login);
     } else if (keys->command == REDIS_NOT_EMPTY || keys->command == REDIS_STALE_NOT_EMPTY) {
@@ -265,7 +265,7 @@ static void ask(struct attempt *a)
         step_end_failed(a, "%s", err.text);
     } else {
         step_waits(a, "%s at %s", redis_commands[keys->command].typed, login.host);
-        step_program(a, &program, false, on_ended);
+        step_program(a, &program, QUOTES_LOGIN, on_ended);
     }
     explicit_bzero(&program, sizeof program);
     explicit_bzero(&login, sizeof login);

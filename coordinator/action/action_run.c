@@ -96,7 +96,7 @@ static void begin(struct attempt *a)
     if (a->part == PART_ISOLATED && !shut_in(a, program, &inside))
         return;
     step_waits(a, "%s to end", TEXT_SHORT(program->run[0], 100));
-    step_program(a, a->part == PART_ISOLATED ? &inside : program, !program->show_output, on_ended);
+    step_program(a, a->part == PART_ISOLATED ? &inside : program, program->show_output ? NULL : "", on_ended);
 }
 
 /* A child, test(1), looks at the file, since the file may be on a mount that hangs. */
@@ -117,7 +117,7 @@ static void check(struct attempt *a)
     deploy_word(&test, "-a"); /* -x alone is true of a directory, too */
     deploy_word(&test, "-x");
     deploy_word(&test, "%s", program->run[0]);
-    step_program(a, &test, false, on_ended);
+    step_program(a, &test, NULL, on_ended);
 }
 
 static void by_hand(const void *with, const char *site, char *out, size_t capacity_bytes)

@@ -289,14 +289,14 @@ static void on_program(void *ctx, const struct error *err)
     a->work->on_program(a, err);
 }
 
-void step_program(struct attempt *a, const struct allowed_program *program, bool hides_output, step_program_cb then)
+void step_program(struct attempt *a, const struct allowed_program *program, const char *hides, step_program_cb then)
 {
     struct deploy_request request = { .service = a->config.name,
                                       .site = a->site_name,
                                       .epoch = a->epoch,
                                       .operation = a->operation,
                                       .argument = a->argument,
-                                      .hides_output = hides_output,
+                                      .hides = hides,
                                       .output = a->output,
                                       .t0_us = clock_now_us(),
                                       .deadline_ms = step_left_ms(a) };

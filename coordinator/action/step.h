@@ -153,10 +153,10 @@ void step_sleep(struct attempt *a, uint32_t pause_ms, void (*then)(struct attemp
 /* As http_begin(). After a cancel `then` is not called: the attempt fails. */
 typedef void (*step_http_cb)(struct attempt *a, const struct http_response *response, const struct error *err);
 void step_http(struct attempt *a, const struct http_request *request, step_http_cb then);
-/* Runs a copy of `program` as deploy/deploy_command does. The program and its children are dead before the attempt's deadline. `hides_output`: an
- * error does not quote the output. `then` is called after a cancel, too, since the program may have succeeded. */
+/* Runs a copy of `program` as deploy/deploy_command does. The program and its children are dead before the attempt's deadline. `hides`: as in struct
+ * deploy_request. `then` is called after a cancel, too, since the program may have succeeded. */
 typedef void (*step_program_cb)(struct attempt *a, const struct error *err);
-void step_program(struct attempt *a, const struct allowed_program *program, bool hides_output, step_program_cb then);
+void step_program(struct attempt *a, const struct allowed_program *program, const char *hides, step_program_cb then);
 /* Connects as pg_connect_begin() does and runs `statement`, which is borrowed. After a success it may be called again, and keeps the connection. `result` is valid only when `err` is NULL. */
 typedef void (*step_query_cb)(struct attempt *a, const struct pg_result *result, const struct error *err);
 void step_query(struct attempt *a, const char *conninfo, const char *options, uint32_t connect_ms,

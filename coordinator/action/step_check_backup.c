@@ -37,7 +37,7 @@ static void begin(struct attempt *a)
     }
     program = *listed;
     program.show_output = true; /* for on_ended: the runner submits the output of actions only */
-    step_program(a, &program, !listed->show_output, on_ended);
+    step_program(a, &program, listed->show_output ? NULL : "", on_ended);
 }
 
 const struct step_method step_check_backup = { .begin = begin, .cancel = step_cancel };

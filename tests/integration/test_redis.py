@@ -186,6 +186,13 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
                                              cwd=self.directory.name, stdout=subprocess.DEVNULL))
         self.wait(lambda: "AUTH is not renamed" in self.do("ping", self.url(port))[1])
 
+    def test_nor_is_it_when_a_later_error_has_pushed_the_beginning_out(self) -> None:
+        port = free_port()
+        self.servers.append(subprocess.Popen(["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--rename-command", "AUTH", "OTHER"],
+                                             cwd=self.directory.name, stdout=subprocess.DEVNULL))
+        self.wait(lambda: self.do("ping", f"redis://127.0.0.1:{port}")[0])
+        self.assertIn("AUTH is not renamed", self.do("flush", f"redis://:{'s3cret' * 12}@127.0.0.1:{port}/999")[1])
+
     def test_a_password_without_a_user_is_no_argument(self) -> None:
         program = Path(self.directory.name) / "redis-cli"
         program.write_text('#!/bin/sh\necho "$@"; exit 1\n', encoding="utf-8")
