@@ -94,6 +94,7 @@ static void ask(struct message_sending *m, const char *method, const char *path,
                                           .url = url,
                                           .secret_path = true,
                                           .only_greets = text_equal(method, "HEAD"),
+                                          .fresh_connection = object != NULL, /* or libcurl might send it twice */
                                           .headers = headers,
                                           .body = body,
                                           .body_bytes = body != NULL ? strlen(body) : 0,

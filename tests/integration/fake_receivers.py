@@ -22,6 +22,7 @@ class Receivers(ThreadingHTTPServer):
         self.alerts: dict[str, str] = {}  # the last action for each key
         self.incidents: list[dict] = []
         self.pagerduty_is_down = False
+        self.hangs_up = 0  # so many POSTs are taken and not answered
         self.throttles = 0  # so many requests
         self.after_a_page = lambda: None
         threading.Thread(target=self.serve_forever, daemon=True).start()
@@ -36,6 +37,7 @@ class Receivers(ThreadingHTTPServer):
 
 class Handler(BaseHTTPRequestHandler):
     server: Receivers
+    protocol_version = "HTTP/1.1"  # connections are kept
 
     def log_message(self, *_: object) -> None:
         pass
@@ -44,9 +46,15 @@ class Handler(BaseHTTPRequestHandler):
         self.server.requests.append((f"{self.command} {self.path}", self.headers["Idempotency-Key"]))
         raw = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         code, answer = self.take(raw, json.loads(raw or "{}"))
+        if self.command == "POST" and self.server.hangs_up > 0:
+            self.server.hangs_up -= 1
+            self.close_connection = True
+            return
+        body = json.dumps(answer).encode()
         self.send_response(code)
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
-        self.wfile.write(b"" if self.command == "HEAD" else json.dumps(answer).encode())
+        self.wfile.write(b"" if self.command == "HEAD" else body)
 
     do_HEAD = do_POST = do_PATCH = do_GET
 

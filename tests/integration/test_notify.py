@@ -159,6 +159,14 @@ class Notify(unittest.TestCase):
             self.assertEqual([one["status"] for one in there.incidents], ["investigating"] * 100 + [status])
             self.assertEqual(there.incidents[100]["components"], {"8kbf": component})
 
+    def test_an_incident_whose_answer_is_lost_is_not_opened_twice(self) -> None:
+        """libcurl sends a request again by itself when a connection that it has used before ends without an answer."""
+        there = self.receivers()
+        there.hangs_up = 1
+        for _ in range(2):
+            done = self.do(there.secret("statuspage"), kind="statuspage", subject="Breach")[0]
+        self.assertEqual((done, len(there.incidents)), (True, 1))
+
     def test_an_incident_that_moves_to_a_page_that_was_read_is_resolved(self) -> None:
         there = self.receivers()
         there.incidents += [{"id": str(number), "name": f"Breach {number}", "status": "identified"} for number in range(26)]
