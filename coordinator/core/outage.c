@@ -87,12 +87,12 @@ static bool is_forgotten(const struct state *s, const struct service *svc, const
            (runs_needed_by(svc, points_dns) & 1u << (run - op->runs)) != 0;
 }
 
-/* The primary has moved as planned, but a step that leads the clients there keeps failing, hangs, or waits for a person. */
-static bool switchover_stuck(const struct state *s, const struct service *svc)
+/* The primary has moved as planned, or during a pause, but a step that leads the clients there keeps failing, hangs, or waits for a person. */
+static bool move_by_hand_stuck(const struct state *s, const struct service *svc)
 {
     const struct operation *op = &svc->operation;
 
-    if (op->kind != OPERATION_SWITCHOVER || op->state != OPERATION_PROMOTED)
+    if (!operation_by_hand(op) || op->state != OPERATION_PROMOTED)
         return false;
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
         if (run->state == RUN_PENDING &&
@@ -153,7 +153,7 @@ static site_id site_lost(const struct state *s, const struct service *svc)
         return svc->primary;
     if (outage_waits_for_entry(&svc->outage, s->now_ms))
         return partner_lost_unnoticed(s, svc) ? svc->partner.site : svc->primary;
-    if (switchover_stuck(s, svc))
+    if (move_by_hand_stuck(s, svc))
         return svc->operation.from;
     if (needs_partner(svc) && partner_is_overdue(svc))
         return missing_standby(svc);

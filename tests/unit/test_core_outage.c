@@ -240,6 +240,21 @@ TEST_ON(a_switchover_whose_step_keeps_failing_is_an_outage, struct core *k)
     tell(k, CHAT, NOTICE_RESOLVED, "");
 }
 
+TEST_ON(so_is_a_promotion_that_began_in_a_pause_and_is_stuck_when_that_ends, struct core *k)
+{
+    configure(k);
+    assert_accepted(core_set(k, SERVICE_PAUSE) && core_start(k, OPERATION_PROMOTE, B, 1u << GATE_PAUSED), k);
+    assert_accepted(core_step(k, STEP_FENCE, A) && core_step(k, STEP_SEVER, B) && core_promote(k, B), k);
+    assert_accepted(core_step(k, STEP_PROMOTE, B) && core_step(k, STEP_CANARY, B), k);
+    for (unsigned i = 0; i < TAKEOVER_ATTEMPTS; i++) {
+        core_pass(k, MINUTE_MS);
+        assert_accepted(core_assign(k, STEP_DNS, B) && core_failed(k, STEP_DNS, B), k);
+    }
+    assert_due(k, CHAT, NOTICE_NONE);
+    assert_accepted(core_set(k, SERVICE_RESUME), k);
+    tell(k, CHAT, NOTICE_BEGAN, "");
+}
+
 static void fail_at_the_old_site(struct core *k, enum step step)
 {
     for (unsigned i = 0; i < TAKEOVER_ATTEMPTS; i++) {
