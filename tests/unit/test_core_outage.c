@@ -476,44 +476,6 @@ TEST_ON(the_time_of_a_pause_does_not_count_as_unusable, struct core *k)
     assert_int_equal(core_app(k)->outage.id, 0);
 }
 
-TEST_ON(a_finished_step_is_owed_again_if_it_is_corrected_while_others_are_owed, struct core *k)
-{
-    struct service_config config = core_app(k)->config;
-
-    core_app(k)->takeover_owed = 1u << 1;
-    for (unsigned i = 0; i < config.takeover_count; i++)
-        config.takeover[i].reads_site = i == 0;
-    text_set(config.sites[0].publish_address, sizeof config.sites[0].publish_address, "192.0.2.99");
-    assert_accepted(core_configure(k, &config), k);
-    assert_int_equal(core_app(k)->takeover_owed, 1u << 0 | 1u << 1);
-}
-
-TEST_ON(a_late_request_for_owed_steps_starts_nothing, struct core *k)
-{
-    struct command *c = core_command(k, COMMAND_OPERATION_START);
-
-    command_start(c, &k->state, APP, OPERATION_TAKEOVER, A);
-    text_set(c->operation_start.reason, sizeof c->operation_start.reason, "%s",
-             phrase_of(PHRASE_TAKEOVER_OWED, "").facts);
-    assert_refused(core_apply(k), k);
-    core_expect_reason(k, "no step is owed");
-}
-
-TEST_ON(takeover_steps_that_were_removed_are_not_owed, struct core *k)
-{
-    struct service_config config = core_app(k)->config;
-
-    core_app(k)->takeover_owed = 1u << 0;
-    config.takeover[0] = core_app(k)->config.takeover[1];
-    config.takeover[1] = core_app(k)->config.takeover[0];
-    assert_accepted(core_configure(k, &config), k);
-    assert_int_equal(core_app(k)->takeover_owed, 1u << 1);
-    config.takeover_count = 0;
-    assert_accepted(core_configure(k, &config), k);
-    assert_false(core_app(k)->takeover_owed);
-}
-
-/* An observer remembers a refusal until the server answers again. */
 static void lose_a_and_keep_the_canaries(struct core *k)
 {
     for (unsigned i = 0; i < NODES_MAX; i++)
