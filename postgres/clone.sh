@@ -9,15 +9,15 @@
 #
 # Why the copy cannot affect the service:
 #   - the mark `coord.clone` is written first and removed last: lease_guard gives a marked server no lease, wherever its directory lies (docs/decisions/0036)
-#   - only the standby is read. The WAL that the copy needs is kept by a slot that ends with its session; if the disk gets full, the copy is given up
+#   - only the standby is read. The WAL that the copy needs is kept by a slot that ends with its session; if the disk gets full, the copy is given up, also later
 #   - the standby's configuration files are not copied, so the copy follows, archives and subscribes to nothing; and nothing that runs in the copy reaches a network
 #   - `drop` deletes nothing without the mark. Both `drop` and `make` may be interrupted and started again
 set -euo pipefail
 [ "${1:-}" = run ] || export LC_ALL=C PGCONNECT_TIMEOUT=10
 umask 077
-order=${1:-} home=${2:-}
+order=${1:-} home=${2:-} self=$(realpath "$0")
 copy=$home/data run=$home/run log=$home/log mark=$home/data/coord.clone
-slot=coord_drill copier=
+slot=coord_drill copier= given_up='the copy was given up: the disk gets full'
 fail() { echo "$*" >&2; exit 1; }
 
 # --- the end ---
@@ -73,12 +73,21 @@ own_network() {
 # nsenter refuses a server that somebody has started outside a namespace.
 run_inside() { # PROGRAM...
     local pid
+    ! grep -qsxF "$given_up" "$log" || fail "$given_up"
     pid=$(head -1 "$copy/postmaster.pid" 2>/dev/null) && [ -e "$mark" ] && [ "/proc/$pid/cwd" -ef "$copy" ] || fail "no copy runs in $home"
     COORD_CLONE_DIR=$(realpath "$home") PGHOST=127.0.0.1 PGPORT=5432 exec nsenter --target "$pid" --user --net --ipc --preserve-credentials -- "$@"
 }
 
 # Kilobytes that may still be used beside DIRECTORY: a tenth of the disk stays free.
 room() { df -Pk "$1" | awk 'NR == 2 { printf "%.0f\n", $4 - $2 / 10 }'; } # mawk's %d ends at 2 TiB
+
+# A step may rewrite a table, and the standby may grow while the copy is kept for days. It is started in $copy, so `drop` ends it.
+watch_room() {
+    while [[ ! $(room "$home") =~ ^(-|0) ]]; do sleep 1; done
+    cd /
+    drop
+    echo "$given_up" >"$log"
+}
 
 prepare() {
     local needs has pid link
@@ -121,7 +130,7 @@ END
     copier=$!
     set +m
     while kill -0 $copier 2>/dev/null; do
-        [ "$(room "$data/pg_wal/")" -gt 0 ] && [ "$(room "$home")" -gt 0 ] || fail "the copy was given up: the disk gets full"
+        [ "$(room "$data/pg_wal/")" -gt 0 ] && [ "$(room "$home")" -gt 0 ] || fail "$given_up"
         sleep 0.2
     done
     wait $copier || fail "the standby cannot be copied: $(grep -m1 '^pg_basebackup: error' "$log" || tail -1 "$log")"
@@ -275,6 +284,7 @@ make() {
     local size checkpoint_s as_of
     prepare
     copy_standby
+    (cd "$copy" && exec setsid -f "$self" watch "$home") </dev/null &>/dev/null 9<&-
     size=$(du -sm "$copy" | cut -f1)
     configure
     [ -z "$listen" ] || configure_for_pods
@@ -296,6 +306,7 @@ if [ "$order" = admit ] || [ "$order" = clear ]; then
 fi
 [[ $home = /* ]] && [ -d "${home%/*}" ] || fail "there is no directory ${home%/*}"
 [ "$order" != run ] || run_inside "${@:3}"
+[ "$order" != watch ] || { watch_room; exit; }
 [ "$order" = make ] || [ -d "$home" ] || { echo "nothing is left of it"; exit; }
 [ "$order" != make ] || { [ ! -L "$home" ] && ! mountpoint -q "$home"; } || fail "$home is a link or a mount point, and a drill removes it: name a directory below it"
 mkdir -p "$home"
@@ -315,11 +326,12 @@ make)
     make
     ;;
 drop)
+    early=$(grep -sxF "$given_up" "$log") || true
     drop
     rmdir "$home"
     left=$(ls -d "$home" 2>/dev/null || true; processes)
     [ -z "$left" ] || fail "this is left: $left"
-    echo "nothing is left of it"
+    echo "nothing is left of it${early:+; $early}"
     ;;
 *) fail "say make, run, admit, clear or drop" ;;
 esac

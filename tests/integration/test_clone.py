@@ -270,6 +270,17 @@ class CloneTest(unittest.TestCase):
         self.refuses("make", "the disk gets full", environment=fills, rate="1024")
         self.assert_nothing_left()
 
+    def test_a_clone_that_runs_is_deleted_before_the_disk_is_full(self):
+        """The standby may be on the same disk."""
+        full = f"{self.standby.directory}/full"
+        self.clone("make", environment=self.disk(f"[ -e {full} ] && free=9000000 || free=90000000; echo; echo disk 100000000 0 $free 0% /"))
+        self.assertEqual(self.ask("SELECT count(*) FROM orders"), [(100000,)])
+        run_as_account("touch", full)
+        wait_until(lambda: "the disk gets full" in run_as_account(CLONE, "run", self.home, "true", check=False).stdout, "a step is told why")
+        self.assertEqual(os.listdir(self.home), ["log"])
+        self.assertIn("the disk gets full", self.clone("drop").stdout)
+        self.assert_nothing_left()
+
     def test_it_can_have_no_tablespace(self):
         """Nor then can its replay make one, which would lie in the standby's own directory."""
         place = f"{self.standby.directory}/space"
