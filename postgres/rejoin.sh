@@ -493,6 +493,7 @@ save_tail() {
     read -r line begin _ <<<"${parts[0]}"
     save=$lost/timeline-$line-from-${begin/\//-}
     ln -sfn "$save" "$begun/saved"
+    echo "$timeline" >"$begun/timeline"
     [ ! "$save/ledger" -nt "$data/postmaster.opts" ] || return 0 # and the server has not run since
     # The server may have removed WAL since an earlier try, so what that try has saved stays until this one is complete.
     [ ! -e "$save/ledger" ] || { rm -rf "$save.earlier"; mv -T "$save" "$save.earlier"; }
@@ -811,6 +812,7 @@ start_on_own_timeline() {
 # Its writes were saved from where it had parted from an earlier new primary. If this one has less, the rest is only in the directory that was moved aside.
 has_more_than_was_saved() { # SAVE
     local end
+    ! grep -qsx "$timeline" "$begun/timeline" || return 1
     [[ -d $written && $1 =~ /timeline-([0-9]+)-from-([0-9A-F]+)-([0-9A-F]+)$ ]] || return 1
     end=$(end_of_timeline "${BASH_REMATCH[1]}")
     [ "$(number "${end:-0/0}")" -lt "$(number "${BASH_REMATCH[2]}/${BASH_REMATCH[3]}")" ]
@@ -903,7 +905,7 @@ kept=
 said=$([ -z "$save" ] || head -1 "$save/ledger")
 [ -z "$save" ] || [ -s "$save/transactions" ] || { rm -rf "$save"; said=${said%%: see *}; }
 ! mountpoint -q --nofollow "$written/pg_wal" || fail "it streams, but a volume is still mounted at $written/pg_wal: unmount it there"
-[ -z "$kept" ] || { mv -T --backup=numbered "$begun" "$kept"; said+="${said:+; }this primary lacks older writes, too: their WAL is in $kept, with all else that is left of the old directory"; }
+[ -z "$kept" ] || { mkdir -p "$lost"; mv -T --backup=numbered "$begun" "$kept"; said+="${said:+; }this primary lacks older writes, too: their WAL is in $kept, with all else that is left of the old directory"; }
 rm -rf "$begun"
 rmdir "$lost" 2>/dev/null || true
 [ ! -d "$lost/unarchived" ] || said+="${said:+; }WAL that it had not archived is in $lost/unarchived: archive it, or take a new base backup"

@@ -148,6 +148,18 @@ class HistoriesTest(Pair):
         self.assert_saved()
         self.assertTrue(glob.glob(f"{self.old.data}.lost/timeline-*/00000001*.partial"))
 
+    def test_a_directory_from_a_timeline_that_the_new_primary_never_had_is_not_kept(self):
+        third = self.server(copy_of=self.old)
+        third.sql("SELECT pg_promote()")
+        third.stop("immediate")
+        self.new.configure({"recovery_target_timeline": "current"})
+        run_as_account("cp", f"{third.data}/pg_wal/00000002.history", f"{self.new.data}/pg_wal")
+        self.old.sql("INSERT INTO orders VALUES (1500, 'not at the third')")
+        self.part()
+        self.old = third
+        self.assertIn("copied; it streams on timeline 3", self.rejoin(pg_rewind="exit 1").stdout)
+        self.assertEqual(glob.glob(f"{self.old.data}.lost/*.directory"), [])
+
     def test_it_is_copied_when_no_segment_of_the_fork_is_left(self):
         """The last common checkpoint lies in an earlier segment."""
         fork = self.old.sql("SELECT pg_walfile_name(pg_switch_wal() + %s)", SEGMENT_BYTES - 1)[0][0]  # at a boundary the name differs since PostgreSQL 17
