@@ -41,7 +41,8 @@ static const char *const commands[] = { "promote", "ping", "flush", "follow", NU
 #define HAS_COPY FAIL_IF(NEVER_LINKED, "no link to its primary since its start")
 #define EMPTY "has no copy" /* a replica that has loaded its own dump has one */
 #define NOT_EMPTY READS_INFO FAIL_IF(NEVER_LINKED " and not " INFO_HAS(":keys="), EMPTY)
-#define QUOTES_LOGIN "'AUTH'"  /* a server that does not know that command quotes the password after it */
+#define QUOTES_LOGIN                                                                                                   \
+    "AUTH failed: ERR unknown" /* a server that does not know that command quotes the password after it */
 #define NO_EVAL "redis.pcall(" /* "unknown command" quotes the script; only the end of that error is kept */
 #define AT_STALE "#!lua flags=allow-stale,no-writes\n" /* for replica-serve-stale-data no, since Redis 7.0 */
 #define LEADS FAIL_IF(INFO_HAS("role:slave"), "Redis is a replica here, and takes no writes")
