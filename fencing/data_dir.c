@@ -360,6 +360,7 @@ static enum status inspect(const struct directory *d, struct processes *found, s
         return not_here(d, err); /* no clean shutdown, and the server may run in a namespace that we cannot see */
     } else {
         state->life = DATA_DIR_EMPTY;
+        state->stranger = lock.postmaster != 0 && kill(lock.postmaster, 0) == 0 ? lock.postmaster : 0;
     }
     return STATUS_OK;
 }
@@ -425,22 +426,42 @@ static enum status signal_all(const struct directory *d, const struct data_dir_o
     return status;
 }
 
-/* The file is on the disk when this returns. An existing file stays as it is. `times`: NULL for now. They are set after a failure too: with another
- * time the seal would make a primary a standby. */
+/* A server that is starting stands in the directory before it writes the file, so the directory is not empty then. */
+static enum status unlock(const struct directory *d, struct processes *found, struct data_dir_state *state,
+                          struct error *err)
+{
+    char path[PATH_MAX];
+
+    if (inspect(d, found, state, err) != STATUS_OK)
+        return err->status;
+    (void)snprintf(path, sizeof path, "%s/postmaster.pid", d->path);
+    return state->stranger == 0 || unlink(path) == 0 ? STATUS_OK : failed(err, "remove", path);
+}
+
+/* The file is on the disk when this returns. An existing file stays as it is. `times`: NULL for now. With another time the seal would make a primary a
+ * standby, so the file gets its name only after its times. It gets it even if its text has found no room. */
 static enum status file_write(const struct directory *d, int directory_fd, const char *name, const char *text,
                               const struct timespec times[2], struct error *err)
 {
-    int fd = openat(directory_fd, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
+    static const char draft[] = "coord.new";
     enum status status = STATUS_OK;
+    int fd;
 
+    if (faccessat(directory_fd, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
+        return STATUS_OK;
+    (void)unlinkat(directory_fd, draft, 0);
+    fd = openat(directory_fd, draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
-        return errno == EEXIST ? STATUS_OK : failed(err, "create a file in", d->path);
+        return failed(err, "create a file in", d->path);
     if (geteuid() == 0 && fchown(fd, d->stat.st_uid, d->stat.st_gid) != 0)
         status = failed(err, "give a file to the owner of", d->path);
     else if (write(fd, text, strlen(text)) != (ssize_t)strlen(text))
         status = failed(err, "write a file in", d->path);
-    if ((futimens(fd, times) != 0 || fsync(fd) != 0) && status == STATUS_OK)
+    if ((futimens(fd, times) != 0 || fsync(fd) != 0 ||
+         (linkat(directory_fd, draft, directory_fd, name, 0) != 0 && errno != EEXIST)) &&
+        status == STATUS_OK)
         status = failed(err, "write a file in", d->path);
+    (void)unlinkat(directory_fd, draft, 0);
     (void)close(fd);
     return status;
 }
@@ -529,6 +550,8 @@ enum status data_dir_do(const char *path, const struct data_dir_order *order, st
         return signal_all(&d, order, SIGCONT, err);
     case DATA_DIR_KILL:
         return signal_all(&d, order, SIGKILL, err);
+    case DATA_DIR_UNLOCK:
+        return unlock(&d, &found, state, err);
     case DATA_DIR_SEAL:
         return seal(&d, err);
     case DATA_DIR_END:

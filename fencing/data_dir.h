@@ -34,6 +34,7 @@ struct data_dir_state {
     directory_id directory; /* after every order */
     enum data_dir_life life;
     pid_t postmaster;  /* 0: none */
+    pid_t stranger;    /* of an empty directory: the process that now has the number in postmaster.pid; 0: none */
     bool stands_still; /* the postmaster was sent SIGSTOP */
     /* The server is shutting down and has written its last record; it only waits for an archive or a receiver. */
     bool written_out;
@@ -71,6 +72,8 @@ enum data_dir_action {
     /* SIGKILL to every process of the server. Shared memory without its postmaster is lost anyway. A running server is spared unless `pid` is its
      * postmaster, so that an order for orphans ends no server that has started since. */
     DATA_DIR_KILL,
+    /* Removes postmaster.pid if it has a `stranger`. PostgreSQL and Debian's tools would take that process for the server, and start none. */
+    DATA_DIR_UNLOCK,
     /* Nobody can start the server read-write without lease_guard any more (fencing/lease_guard/seal.h). The seal is on the
      * disk when the call returns. */
     DATA_DIR_SEAL,

@@ -201,6 +201,8 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
         else if (state->process_count == 0)
             not_started(s, "a process outside data_dir is still attached to the shared memory of the last server",
                         "end it: line 7 of postmaster.pid and ipcs -mp name the memory; coordd tries again");
+    } else if (state->stranger != 0 && s->kills++ < KILLS_MAX) {
+        look(s, DATA_DIR_UNLOCK);
     } else {
         s->volumes_us = clock_now_us();
         look(s, DATA_DIR_VOLUMES);

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from lab.files import append, edit
 from lab.postgres import BIN, USER, PostgresSite
-from tests.e2e.scenario import Stage, scenario
+from tests.e2e.scenario import Skipped, Stage, scenario
 
 AT_SITE_S = 15  # a failover would take longer: local_grace alone is 20 s
 
@@ -82,6 +82,28 @@ def a_server_is_not_started_without_the_volume_of_a_tablespace(stage: Stage) -> 
     volume.rename(place)
     lab.until(lambda: lab.try_write("site-a"), 60, "a write at the server that was started again")
     stage.expect_writes(server.execute("SELECT count(*) FROM cold") == [(2,)], "the table has both rows")
+
+
+@scenario(profile="region", restarts=True, suite="on-call")
+def a_server_is_started_although_its_old_process_id_is_anothers_now(stage: Stage) -> None:
+    """After a power cut the numbers are given out anew, in nearly the same order."""
+    lab, node, server = stage.lab, stage.lab.node("site-a"), stage.lab.server("site-a")
+    pid, last_pid = server.child.pid, Path("/proc/sys/kernel/ns_last_pid")
+    if not os.access(last_pid, os.W_OK):
+        raise Skipped("the next process id cannot be chosen here")
+
+    def stranger_takes_it() -> bool:
+        last_pid.write_text(str(pid - 1), encoding="ascii")
+        return lab.processes.start("stranger", ["/bin/sleep", "600"], lab.work / "log/stranger.log", user=USER).pid == pid
+
+    node.kill()
+    kill_postmaster(server)
+    for lock in server.run_dir.glob(".s.PGSQL.*.lock"):  # /run is empty after a boot
+        lock.unlink()
+    lab.until(stranger_takes_it, 10, "another process with the postmaster's id")
+    node.start()
+    lab.until(lambda: lab.try_write("site-a"), 60, "a write at the server that was started again")
+    stage.expect(Path(f"/proc/{pid}/cwd").exists(), "the other process runs on")
 
 
 @scenario(profile="region", restarts=True)
