@@ -390,8 +390,9 @@ static bool switch_off_is_due(const struct service *svc)
 
     if (certificate_any(&svc->proof, &svc->lease, NULL))
         return !may_fence && promotion_needs_machine_off(svc);
-    return service_off_proves(svc) && !partner_fences(svc) && old->verdict == VERDICT_DOWN &&
-           evidence_has(old->evidence, KIND_NODE);
+    /* A promotion by hand cannot turn to another standby, so it first sees whether its own is the best. */
+    return svc->operation.kind == OPERATION_FAILOVER && service_off_proves(svc) && !partner_fences(svc) &&
+           old->verdict == VERDICT_DOWN && evidence_has(old->evidence, KIND_NODE);
 }
 
 /* The watchdog is the last resort before an operator: the lease's end has proven nothing, and the old primary's node has failed to fence it. It gets one attempt

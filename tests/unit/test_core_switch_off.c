@@ -352,6 +352,15 @@ TEST_ON(an_order_under_way_is_withdrawn_when_the_node_fences_by_itself, struct c
     promote_by(k, CERT_AGENT);
 }
 
+TEST_ON(a_promotion_by_hand_switches_nothing_off_before_it_knows_its_standby, struct core *k)
+{
+    core_app(k)->config.accept_vm_pause = false;
+    lose_a_known_machine(k, true);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_promises_ended(k, NODE_B), k);
+    assert_refused(core_assign(k, STEP_SWITCH_OFF, A), k);
+    assert_accepted(core_expire_alone(k) && core_step(k, STEP_SEVER, B) && core_assign(k, STEP_SWITCH_OFF, A), k);
+}
+
 TEST_ON(another_machine_that_is_off_proves_nothing, struct core *k)
 {
     race_the_lease(k);
