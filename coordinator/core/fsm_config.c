@@ -425,8 +425,9 @@ void fsm_service_put(struct state *s, const struct command *c, struct outcome *o
     else
         partner_configured(s, svc, synchronous);
     forget_removed_sites(svc);
+    /* Beside an orphan only a node that is heard will do, which the leader names: the server would count as closed before anybody has looked. */
     for (unsigned i = 0; i < next->site_count; i++)
-        if (svc->views[next->sites[i].site].executor == 0)
+        if (svc->views[next->sites[i].site].executor == 0 && !rival_is_orphaned(s, svc, next->sites[i].site))
             fsm_name_executor(s, &svc->views[next->sites[i].site], state_site_node(s, next->sites[i].site));
     event_add(s, FACT_CONFIGURED, service, SITE_NONE, 0, "%s\t%s\t%" PRIu64, fresh ? "added" : "configured", c->who,
               s->config_version);

@@ -157,6 +157,19 @@ TEST_ON(a_closed_server_out_of_recovery_stands_in_only_after_a_forced_recovery, 
     core_expect_reason(k, "promoted while this server was away");
 }
 
+TEST_ON(a_change_of_the_service_does_not_close_a_server_that_no_node_has_looked_at, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    assert_accepted(core_opinion(k, NODE_C, B, OPINION_UP, ROLE_PRIMARY, 0) && core_heard(k, NODE_B, false), k);
+    k->state.generation_index = k->state.applied_index;
+    core_app(k)->views[B].executor = 0;
+    core_app(k)->views[B].executor_index = 0;
+    assert_true(rival_is_open(&k->state, core_app(k), B));
+    assert_accepted(core_configure(k, &config), k);
+    assert_true(rival_is_open(&k->state, core_app(k), B));
+}
+
 TEST_ON(a_node_that_has_just_started_is_believed_about_a_stand_in, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_C, false), k);
