@@ -52,6 +52,8 @@ void node_rejoin_tick(struct node *n, service_id service)
     const struct service *svc = &n->state->services[service];
     enum rejoin_scope scope;
 
+    if (node_site(n) == SITE_NONE) /* a node that joins at a new site has not yet applied the entry that adds it */
+        return;
     if (n->holder.services[service].silences == 0) /* nobody looks for the file any more */
         own->glass_file = false;
     if (own->rejoin_for != svc->primary)
