@@ -60,7 +60,6 @@ static int64_t takeover_end(const struct operation *op)
     return ended_ms;
 }
 
-#define WAL_PAGE_BYTES 8192
 #define LINES_BEFORE_MS 5000 /* the verdict, for the opinions that have led to it */
 
 /* Events of the operation, or of its service while it ran. */
@@ -71,31 +70,6 @@ static bool belongs(const struct event *event, const void *of)
     return event->operation == op->id ||
            (event->service == op->service && event->at_ms >= op->detected_ms - LINES_BEFORE_MS &&
             (op->ended_ms == 0 || event->at_ms <= op->ended_ms));
-}
-
-/* A promotion ends before damaged WAL, without an error. A sound stream is cut inside a record only at the end of a page (PostgreSQL's manual, "Streaming
- * Replication Protocol"), and such a record was acknowledged by no standby. A server that was restarted cleanly since has replayed nothing. */
-static uint64_t unreplayed_bytes(const struct operation *op, uint64_t received_lsn)
-{
-    const struct step_run *promote = operation_run(op, STEP_PROMOTE, op->to);
-    uint64_t replayed_lsn = promote != NULL ? promote->position.replayed_lsn : 0;
-
-    return replayed_lsn != 0 && replayed_lsn < received_lsn && received_lsn % WAL_PAGE_BYTES != 0
-               ? received_lsn - replayed_lsn
-               : 0;
-}
-
-/* -1: how far the old primary had come was never seen, or nothing was promoted. */
-static int64_t lost_bytes(const struct operation *op)
-{
-    const struct step_run *sever = operation_candidate(op, op->to);
-    bool known = false;
-    uint64_t bytes = sever != NULL && op->new_epoch != 0 && !op->synchronous ? promotion_lacks(op, sever, &known) : 0;
-    /* An old primary has written its WAL itself. */
-    bool was_standby = sever != NULL && sever->position.replayed_lsn != 0;
-    uint64_t unreplayed = was_standby ? unreplayed_bytes(op, sever->position.lsn) : 0;
-
-    return known || op->synchronous ? (int64_t)(bytes + unreplayed) : -1;
 }
 
 static void put_span(struct json_t *o, const char *key, int64_t ms)
@@ -195,7 +169,7 @@ static void put_move(struct json_t *o, const struct state *s, const struct opera
     json_put(o, "chain", view_link(s, number_of(s, op->id)));
     json_put(o, "operation", api_view_operation(s, op, true, s->now_ms));
     json_put_text(o, "proof", op->new_epoch != 0 ? certificate_rows[op->certificate].why : NULL);
-    put_span(o, "lost_bytes", lost_bytes(op));
+    put_span(o, "lost_bytes", promotion_lost_bytes(op));
     json_put_int(o, "closed_since_ms", closed_ms);
     put_span(o, "recovery_ms", operation_recovery_ms(op));
     put_span(o, "closed_ms", span(closed_ms, written_ms));

@@ -285,6 +285,11 @@ static bool next_isolated(const struct state *s, service_id service, int64_t now
     return begin_part(s, service, PART_TEARDOWN, out);
 }
 
+bool drill_outranks(const struct service *svc)
+{
+    return svc->drill.mode != DRILL_ISOLATED && drill_part_of(svc->operation.runbook) == PART_CHECK;
+}
+
 bool drill_next(const struct state *s, service_id service, int64_t now_ms, struct command *out)
 {
     const struct service *svc = &s->services[service];

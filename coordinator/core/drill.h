@@ -49,6 +49,7 @@ struct drill {
     bool by_hand;           /* the service stays until an operator brings it home */
     bool scheduled;         /* the schedule began it, so nobody may be watching */
     bool owes_teardown;     /* a clone may exist at `away`; this outlives the end of the drill */
+    node_id clone_node;     /* the one that was told to make it; 0: none */
     uint8_t undone_count;   /* moves home */
     operation_id operation; /* the drill's current operation; 0: none */
     int64_t started_ms, phase_ms, ended_ms;
@@ -96,7 +97,9 @@ void drill_waits(const struct state *s, service_id service, int64_t now_ms, char
 /* The leader asks this before it plans steps. True: the drill cannot go on, and `out` ends it. */
 bool drill_ends(const struct state *s, service_id service, int64_t now_ms, struct command *out);
 
-/* For the leader, while no operation is under way. True: `out` is what the drill needs now. */
+/* The operation under way is a check, and gives way to the drill's next move. It may wait for a person for hours, and that move must not come whenever it ends. */
+bool drill_outranks(const struct service *svc);
+/* For the leader, while no operation is under way, or if drill_outranks(). True: `out` is what the drill needs now. */
 bool drill_next(const struct state *s, service_id service, int64_t now_ms, struct command *out);
 /* A clone may exist, at a site that the service still has. */
 bool drill_owes_teardown(const struct service *svc);

@@ -1,6 +1,7 @@
 /* Commands that begin and end a drill, and how a drill follows its operations. */
 #include "core/fsm_internal.h"
 #include "core/partner.h"
+#include "core/promotion.h"
 #include "core/verdict.h"
 
 #include <inttypes.h>
@@ -113,13 +114,17 @@ void fsm_drill_operation_began(struct state *s, struct service *svc)
 static void judge_move(const struct state *s, struct service *svc)
 {
     const struct operation *op = &svc->operation;
-    int64_t recovery_ms = operation_recovery_ms(op);
+    int64_t recovery_ms = operation_recovery_ms(op), lost_bytes = promotion_lost_bytes(op);
+    uint64_t allowed_bytes = op->kind == OPERATION_FAILOVER && !op->synchronous ? svc->config.max_lag_bytes : 0;
 
     if (recovery_ms < 0)
         svc->drill.detail = phrase_of(PHRASE_UNMEASURED, "%s", state_site_name(s, op->to));
     if (svc->config.objective_ms != 0 && recovery_ms > svc->config.objective_ms)
         svc->drill.detail = phrase_of(PHRASE_TOO_SLOW, "%s\t%" PRId64 "\t%" PRIu32, state_site_name(s, op->to),
                                       recovery_ms, svc->config.objective_ms);
+    if (lost_bytes > 0 && (uint64_t)lost_bytes > allowed_bytes)
+        svc->drill.detail = phrase_of(PHRASE_LOST_WRITES, "%s\t%" PRId64 "\t%" PRIu64, state_site_name(s, op->to),
+                                      lost_bytes, allowed_bytes);
 }
 
 /* The drill has done all its work. It passes unless something was found on the way. */
@@ -169,6 +174,19 @@ void fsm_drill_step_failed(struct service *svc, struct step_run *run)
         }
 }
 
+/* Another node may have become the site's executor meanwhile. It finds no clone on its own host, which says nothing about the first one. */
+static void follow_clone(struct state *s, struct service *svc, const struct step_run *run)
+{
+    struct drill *d = &svc->drill;
+
+    if (run->step == STEP_MAKE_CLONE)
+        d->clone_node = run->node;
+    if (run->step != STEP_DROP_CLONE || run->state != RUN_DONE || d->clone_node == 0 || run->node == d->clone_node)
+        return;
+    d->detail = phrase_of(PHRASE_CLONE_ELSEWHERE, "%s", state_node_name(s, d->clone_node));
+    event_add(s, FACT_DRILL_LEFT, svc->operation.service, d->away, d->id, "%s\t%s", run->name, d->detail.facts);
+}
+
 static void part_ended(struct state *s, struct service *svc)
 {
     const struct operation *op = &svc->operation;
@@ -177,6 +195,7 @@ static void part_ended(struct state *s, struct service *svc)
 
     d->owes_teardown = !teardown || op->state == OPERATION_ABORTED;
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++) {
+        follow_clone(s, svc, run);
         if (run->state != RUN_DONE && !phrase_given(&d->detail))
             d->detail = phrase_of(PHRASE_STEP_NOT_DONE, "%s\t%s", run->name, run->detail.facts);
         if (run->state != RUN_DONE && !d->owes_teardown)

@@ -478,7 +478,8 @@ static bool next_for_service(const struct leader *l, const struct state *s, serv
     case OPERATION_PROMOTED:
     case OPERATION_WORKING:
         return leader_steps_next(l, s, service, now_ms, out) ||
-               (operation_only_follows(&svc->operation) && next_decision(l, s, service, now_ms, out));
+               (operation_only_follows(&svc->operation) && next_decision(l, s, service, now_ms, out)) ||
+               (drill_outranks(svc) && drill_next(s, service, now_ms, out));
     case OPERATION_PROPOSED:
         return next_withdrawal(s, svc, out);
     case OPERATION_NONE:

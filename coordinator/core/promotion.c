@@ -187,6 +187,32 @@ uint64_t promotion_lacks(const struct operation *op, const struct step_run *stan
     return bytes;
 }
 
+#define WAL_PAGE_BYTES 8192
+
+/* A promotion ends before damaged WAL, without an error. A sound stream is cut inside a record only at the end of a page (PostgreSQL's manual, "Streaming
+ * Replication Protocol"), and such a record was acknowledged by no standby. A server that was restarted cleanly since has replayed nothing. */
+static uint64_t unreplayed_bytes(const struct operation *op, uint64_t received_lsn)
+{
+    const struct step_run *promote = operation_run(op, STEP_PROMOTE, op->to);
+    uint64_t replayed_lsn = promote != NULL ? promote->position.replayed_lsn : 0;
+
+    return replayed_lsn != 0 && replayed_lsn < received_lsn && received_lsn % WAL_PAGE_BYTES != 0
+               ? received_lsn - replayed_lsn
+               : 0;
+}
+
+int64_t promotion_lost_bytes(const struct operation *op)
+{
+    const struct step_run *sever = operation_candidate(op, op->to);
+    bool known = false;
+    uint64_t bytes = sever != NULL && op->new_epoch != 0 && !op->synchronous ? promotion_lacks(op, sever, &known) : 0;
+    /* An old primary has written its WAL itself. */
+    bool was_standby = sever != NULL && sever->position.replayed_lsn != 0;
+    uint64_t unreplayed = was_standby ? unreplayed_bytes(op, sever->position.lsn) : 0;
+
+    return known || op->synchronous ? (int64_t)(bytes + unreplayed) : -1;
+}
+
 /* The old primary's node has told where its WAL ends, and the standby has received all of it. */
 static bool holds_all(const struct operation *op, const struct step_run *standby)
 {

@@ -277,6 +277,8 @@
     X(PHRASE_OUTAGE_AWAY, "outage_away", "the service had an outage while it ran at {site}") \
     X(PHRASE_TOO_SLOW, "too_slow", "the move to {site} missed the objective: it took {took} ms, and {allowed} ms are allowed") \
     X(PHRASE_STEP_FAILED, "step_failed", "step {step} failed: {detail}") \
+    X(PHRASE_CLONE_ELSEWHERE, "clone_elsewhere", "the clone was made on the host of {node}, and the teardown ran on another: coord-clone drop DRILL_DIR there") \
+    X(PHRASE_LOST_WRITES, "lost_writes", "the move to {site} lost {bytes} bytes of WAL, and {allowed_bytes} are allowed") \
     X(PHRASE_STEP_NOT_DONE, "step_not_done", "step {step} was not done: {detail}") \
     X(PHRASE_FINDING, "finding", "step {step} at {site}: {detail}")
 

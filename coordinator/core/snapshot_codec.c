@@ -180,6 +180,7 @@ static void visit_drill(struct codec *c, struct drill *d)
     codec_bool(c, &d->by_hand);
     codec_bool(c, &d->scheduled);
     codec_bool(c, &d->owes_teardown);
+    codec_u64(c, &d->clone_node);
     codec_count(c, &d->undone_count, DRILL_RETURNS_MAX);
     codec_u64(c, &d->operation);
     codec_i64(c, &d->started_ms);

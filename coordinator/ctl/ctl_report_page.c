@@ -364,28 +364,39 @@ static void say_events(struct ctl_page *page, const struct json_t *record, bool 
     ctl_page_table_end(page);
 }
 
+/* What a person has forced in one operation, or cut short. False: nothing. */
+static bool say_overrides(struct ctl_page *page, const struct json_t *record)
+{
+    const struct json_t *gates = json_look(operation_of(record), "overrides");
+    char text[SENTENCE_MAX_BYTES] = "Gates that were overridden:";
+
+    for (size_t i = 0; i < json_item_count(gates); i++)
+        text_add(text, sizeof text, " %s", ctl_item(gates, i));
+    if (json_item_count(gates) > 0)
+        ctl_page_text(page, "%s", text);
+    if (gave_way(record))
+        ctl_page_text(page, "Another move began before this one had ended, so its open steps were never done.");
+    return json_item_count(gates) > 0 || gave_way(record);
+}
+
 static void say_deviations(struct ctl_page *page, const struct json_t *record)
 {
-    const struct json_t *gates = json_look(operation_of(record), "overrides"), *lines = json_look(record, "lines");
-    char text[SENTENCE_MAX_BYTES] = "Gates that were overridden:";
-    bool forgotten = json_look_bool(record, "lines_forgotten");
+    const struct json_t *moves = json_look(record, "moves"), *lines = json_look(record, "lines");
+    bool forgotten = json_look_bool(record, "lines_forgotten"), overridden;
     size_t count = 0;
 
     ctl_page_heading(page, "Approvals and deviations");
     if (forgotten)
         ctl_page_text(page, "The cluster no longer has all events of that time, so some may be missing here and in the "
                             "time line. A report that was kept earlier may have them (docs/reports.md).");
-    for (size_t i = 0; i < json_item_count(gates); i++)
-        text_add(text, sizeof text, " %s", ctl_item(gates, i));
+    overridden = say_overrides(page, record);
+    for (size_t i = 0; i < json_item_count(moves); i++) /* of a drill */
+        overridden = say_overrides(page, json_item(moves, i)) || overridden;
     for (size_t i = 0; i < json_item_count(lines); i++)
         count += is_deviation(json_item(lines, i)) ? 1 : 0;
-    if (json_item_count(gates) > 0)
-        ctl_page_text(page, "%s", text);
-    if (gave_way(record))
-        ctl_page_text(page, "Another move began before this one had ended, so its open steps were never done.");
     if (count > 0)
         say_events(page, record, false);
-    else if (json_item_count(gates) == 0 && !forgotten && !gave_way(record))
+    else if (!overridden && !forgotten)
         ctl_page_text(page, "None: every step went as planned, and no person had to decide anything on the way.");
 }
 

@@ -265,7 +265,7 @@ static operation_id next_due(const struct kept_reports *k, const struct state *s
     for (unsigned i = 0; due == 0 && i < s->service_end; i++) {
         const struct drill *d = &s->services[i].drill, *earlier = &s->services[i].earlier_drill;
         const struct operation *op = &s->services[i].operation;
-        bool goes_on = d->owes_teardown || (op->drill == d->id && operation_active(op));
+        bool goes_on = drill_owes_teardown(&s->services[i]) || (op->drill == d->id && operation_active(op));
 
         if (!s->services[i].present)
             continue;

@@ -277,6 +277,14 @@ TEST(only_the_last_teardown_says_what_is_left_behind)
     assert_null(strstr(out, "what step first"));
 }
 
+TEST(a_gate_that_was_forced_on_the_way_home_is_a_deviation_of_the_drill)
+{
+    make_page("{\"drill\":{\"mode\":\"switchover\"},\"moves\":[{\"operation\":{\"overrides\":[\"ready\"]}},{"
+              "\"operation\":{}}]}");
+    assert_says(out, "Gates that were overridden: ready");
+    assert_null(strstr(out, "every step went as planned"));
+}
+
 TEST(the_clients_of_a_sync_service_have_waited_longer_than_was_measured)
 {
     make_page("{\"closed_since_ms\":1,\"closed_ms\":230,\"objective\":{\"needs_rejoin\":true},\"operation\":{\"past_no_"

@@ -90,3 +90,31 @@ TEST_ON(another_services_move_ends_a_simulated_loss_only_when_its_failover_is_du
     assert_true(drill_ends(&k->state, APP, k->now_ms + 30000, &next));
     assert_int_equal(next.kind, COMMAND_DRILL_STOP);
 }
+
+TEST_ON(a_check_that_waits_for_a_person_holds_up_no_move_of_a_drill, struct core *k)
+{
+    assert_accepted(run(k, "drill-check", B) && start(k), k);
+    for (unsigned i = 0; i < core_operation(k)->run_count; i++)
+        core_operation(k)->runs[i].retry_after_ms = RUN_HELD_MS;
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    assert_int_equal(core_operation(k)->kind, OPERATION_SWITCHOVER);
+    assert_int_equal(core_operation(k)->drill, drill(k)->id);
+}
+
+/* The target had received all, and its promotion ended before a damaged record. */
+TEST_ON(a_drill_whose_switchover_has_lost_writes_fails, struct core *k)
+{
+    struct operation *op = core_operation(k);
+
+    assert_true(start(k) && leader_does(k, COMMAND_OPERATION_START) && core_prepare(k));
+    assert_accepted(core_assign(k, STEP_FENCE, A) && core_done_at(k, STEP_FENCE, A, END), k);
+    assert_accepted(core_assign(k, STEP_RECEIVE, B) && core_done_at(k, STEP_RECEIVE, B, END), k);
+    assert_accepted(core_promote(k, B) && core_step(k, STEP_PROMOTE, B), k);
+    op->runs[core_run(k, STEP_RECEIVE, B)].position.replayed_lsn = END - 100;
+    op->runs[core_run(k, STEP_PROMOTE, B)].position.replayed_lsn = END - 100;
+    finish(k);
+    follow(k, B, A);
+    come_home(k);
+    assert_int_equal(drill(k)->phase, DRILL_FAILED);
+    assert_says(phrase_say(drill(k)->detail).text, "the move to site-b lost 100 bytes of WAL, and 0 are allowed");
+}

@@ -51,6 +51,18 @@ TEST_ON(the_teardown_waits_for_the_node_beside_the_clone, struct core *k)
     teardown_begins(k);
 }
 
+TEST_ON(a_teardown_on_another_host_does_not_say_that_nothing_is_left, struct core *k)
+{
+    isolate(k);
+    finish(k);
+    core_pass(k, SOAK_MS);
+    k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
+    assert_accepted(core_executor(k, B, 15) && run(k, "drill-teardown", B), k);
+    finish(k);
+    assert_int_equal(drill(k)->phase, DRILL_FAILED);
+    assert_true(core_event_says(k, EVENT_ALARM, "and the teardown ran on another: coord-clone drop"));
+}
+
 TEST_ON(a_failed_test_is_torn_down_and_what_is_left_is_told, struct core *k)
 {
     struct service_config config = core_app(k)->config;

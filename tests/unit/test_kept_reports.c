@@ -189,6 +189,20 @@ TEST_ON(a_stopped_drill_is_kept_when_its_move_has_ended, struct place *p)
     assert_string_not_equal(kept(p, 5), "");
 }
 
+TEST_ON(a_drill_is_kept_when_the_site_of_its_clone_is_gone, struct place *p)
+{
+    struct drill *d = &core_app(p->at.core)->drill;
+
+    *d = (struct drill){
+        .id = 5, .phase = DRILL_FAILED, .away = B, .owes_teardown = true, .ended_ms = p->at.core->state.now_ms
+    };
+    live(p, KEPT_REPORT_AFTER_MS);
+    assert_string_equal(kept(p, 5), "");
+    d->away = C;
+    live(p, KEPT_REPORT_AFTER_MS);
+    assert_string_not_equal(kept(p, 5), "");
+}
+
 static void end_operations(struct place *p, operation_id first, operation_id last)
 {
     for (operation_id id = first; id <= last; id++) {
