@@ -210,6 +210,9 @@ static void start_runbook(struct state *s, struct service *svc, const struct com
 
     if (operation_active(&svc->operation))
         refuse_busy(svc, o);
+    else if (in->from != svc->primary) /* a node that lags has chosen the site by the old primary */
+        fsm_refuse(o, "the primary is %s now, which the node that was asked did not know: ask again",
+                   state_site_name(s, svc->primary));
     else if (fsm_drill_part_refused(svc, in))
         fsm_refuse(o, "%s is part of a drill: coordctl drill start %s --mode isolated", in->runbook, svc->config.name);
     else if (runbook == NULL && drill_part_of(in->runbook) == PART_NONE)

@@ -23,7 +23,9 @@ static bool start_runbook(struct core *k, const char *name, site_id site)
 {
     struct command *c = core_command(k, COMMAND_OPERATION_START);
 
-    c->operation_start = (struct command_operation_start){ .service = APP, .kind = OPERATION_RUNBOOK, .to = site };
+    c->operation_start = (struct command_operation_start){
+        .service = APP, .kind = OPERATION_RUNBOOK, .from = core_app(k)->primary, .to = site
+    };
     text_set(c->operation_start.runbook, NAME_MAX_BYTES, "%s", name);
     return core_apply(k);
 }

@@ -30,8 +30,9 @@ static bool run_at(struct core *k, const char *name, site_id site)
 {
     struct command *c = core_command(k, COMMAND_OPERATION_START);
 
-    c->operation_start =
-        (struct command_operation_start){ .service = APP, .kind = OPERATION_RUNBOOK, .from = A, .to = site };
+    c->operation_start = (struct command_operation_start){
+        .service = APP, .kind = OPERATION_RUNBOOK, .from = core_app(k)->primary, .to = site
+    };
     text_set(c->operation_start.runbook, NAME_MAX_BYTES, "%s", name);
     text_set(c->operation_start.argument, ARGUMENT_MAX_BYTES, "%s", when);
     text_set(c->operation_start.reason, DETAIL_MAX_BYTES, "%s", k->reason);
@@ -180,4 +181,17 @@ TEST_ON(nor_do_the_failovers_of_many_other_services, struct core *k)
         chain_add(&k->state, &(struct operation){ .id = 1000 + i, .service = APP + 1, .state = OPERATION_DONE });
     assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
     core_expect_reason(k, "a failover was aborted");
+}
+
+TEST_ON(a_runbook_that_was_meant_for_an_earlier_primary_does_not_start, struct core *k)
+{
+    struct command *c = core_command(k, COMMAND_OPERATION_START);
+
+    command_start(c, &k->state, APP, OPERATION_RUNBOOK, B);
+    text_set(c->operation_start.runbook, NAME_MAX_BYTES, "drill-teardown");
+    c->operation_start.from = B;
+    assert_refused(core_apply(k), k);
+    core_expect_reason(k, "the primary is site-a now");
+    c->operation_start.from = A;
+    assert_accepted(core_apply(k), k);
 }

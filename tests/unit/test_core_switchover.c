@@ -570,7 +570,8 @@ TEST_ON(it_starts_also_when_a_runbook_has_begun_meanwhile, struct core *k)
 
     finish(k);
     c = core_command(k, COMMAND_OPERATION_START);
-    c->operation_start = (struct command_operation_start){ .service = APP, .kind = OPERATION_RUNBOOK, .to = A };
+    c->operation_start =
+        (struct command_operation_start){ .service = APP, .kind = OPERATION_RUNBOOK, .from = B, .to = A };
     text_set(c->operation_start.runbook, sizeof c->operation_start.runbook, "%s", drill_part_word(PART_CHECK));
     assert_accepted(core_apply(k), k);
     lose_b(k);
