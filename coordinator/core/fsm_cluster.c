@@ -96,6 +96,11 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
         fsm_refuse(o, "operation %" PRIu64 " is being undone: wait, or coordctl skip its reconnect", svc->operation.id);
         return;
     }
+    if (in->change == SERVICE_PAUSE && in->for_ms != 0 && svc->paused && svc->paused_until_ms == 0) {
+        fsm_refuse(o, "--for would also end a pause that has no end, so leave it out: paused %s",
+                   phrase_say(svc->paused_why).text);
+        return;
+    }
     if (in->change == SERVICE_PAUSE && rival_open_stand_in(s, svc) != SITE_NONE) {
         fsm_refuse(o, "a pause would open the primary while %s may take writes: see coordctl status",
                    state_site_name(s, rival_open_stand_in(s, svc)));

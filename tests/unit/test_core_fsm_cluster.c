@@ -396,6 +396,10 @@ TEST_ON(a_pause_ends_when_its_time_is_up_and_not_before, struct core *k)
     assert_false(core_app(k)->paused);
     assert_true(core_event_says(k, EVENT_SERVICE, "app resumed: the time of its pause is up"));
     assert_accepted(core_set(k, SERVICE_PAUSE), k); /* until a person ends it */
+    core_command(k, COMMAND_SERVICE_SET)->service_set =
+        (struct command_service_set){ .service = APP, .change = SERVICE_PAUSE, .for_ms = 1000 };
+    assert_refused(core_apply(k), k); /* that person may be restoring the directory */
+    core_expect_reason(k, "leave it out: paused by test");
     core_pass(k, INT64_C(31536000000));
     assert_refused(core_set(k, SERVICE_PAUSE_OVER), k);
 }
