@@ -153,8 +153,10 @@ static void say_aborted(struct following *f, const struct json_t *operation)
 /* An operation also ends as `done` when its steps were skipped. Returns how the operation was given up; NULL: it reached its goal. */
 static const char *given_up_how(const struct json_t *operation)
 {
-    const struct json_t *canary = ctl_find(json_look(operation, "steps"), "step", "canary");
+    const struct json_t *steps = json_look(operation, "steps"), *canary = ctl_find(steps, "step", "canary");
 
+    if (ctl_is(operation, "runbook", "drill-teardown") && ctl_find(steps, "state", "skipped") != NULL)
+        return "over, with something left behind,";
     if (canary != NULL && !ctl_is(canary, "state", "done"))
         return "given up before the first write";
     return json_look_bool(operation, "gave_way") ? "given up for another move" : NULL;
@@ -215,7 +217,7 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
         int code = 0, ended = 0;
         struct json_t *operation = ctl_try(&quick, target.text, NULL, &code, &err);
 
-        f.misses = code == 404 ? f.misses + 1 : 0;
+        f.misses = code == 404 && !f.stale ? f.misses + 1 : 0;
         if (operation != NULL && code == 200)
             ended = look(&f, operation, id);
         else if (f.misses > MISSES_MAX)
@@ -231,7 +233,7 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
         if (ended > 0)
             return ended - 1;
         answers = code == 200 || code == 404;
-        if (code == 200)
+        if (answers) /* a node that lags may not know the operation yet */
             check_for_news(&f, &quick);
         (void)usleep(FOLLOW_MS * 1000);
     }

@@ -149,6 +149,22 @@ TEST(a_node_that_is_cut_off_is_not_taken_at_its_word)
     assert_says(said, "this node gets no news from a leader, and the drill goes on without it");
 }
 
+/* Whoever is told that it has failed starts it again. */
+TEST(nor_is_one_that_has_not_heard_of_the_operation)
+{
+    frozen = true;
+    operation = "{\"status\": \"not_found\"}";
+    assert_int_equal(run((struct ctl){ .timeout_ms = 60000 }, follow), CTL_TIMED_OUT);
+    assert_says(said, "it cannot tell how operation 7 went");
+}
+
+TEST(a_teardown_that_has_given_a_step_up_has_failed)
+{
+    operation = "{\"state\": \"done\", \"runbook\": \"drill-teardown\", \"steps\": [{\"state\": \"skipped\"}]}";
+    assert_int_equal(run((struct ctl){ 0 }, follow), CTL_FAILED);
+    assert_says(said, "with something left behind");
+}
+
 TEST(a_node_that_is_cut_off_gives_way_to_the_next_server)
 {
     struct ctl ctl = { .server = "a:1,b:1" };
