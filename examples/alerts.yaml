@@ -18,7 +18,7 @@ groups:
           summary: "no coordinator leads, or none can be scraped: no failover is possible"
           action: "start coordd until more than half of the nodes run; coordctl status names them. If they run, the scraper's certificate may have expired (docs/alerts.md)"
       - alert: CoordFailoverImpossible
-        expr: max by (service) (coord_failover_possible) == 0 unless on (service) coord_service_mode{mode="shadow"}
+        expr: max by (service) (coord_failover_possible) == 0 unless on (service) (coord_service_mode{mode="shadow"} and on (instance) coord_leader_known == 1)
         for: 10m
         labels: { severity: page }
         annotations:

@@ -26,6 +26,20 @@ tests:
       - { eval_time: 25m, alertname: CoordNodeSilent }
       - { eval_time: 25m, alertname: CoordMoved }
 
+  - name: a node that was cut off while the service was in shadow hides no page
+    interval: 1m
+    input_series:
+      - { series: 'coord_leader_known{instance="a"}', values: '1x30' }
+      - { series: 'coord_leader_known{instance="cut-off"}', values: '0x30' }
+      - { series: 'coord_failover_possible{service="app",instance="a"}', values: '0x30' }
+      - { series: 'coord_service_mode{service="app",mode="shadow",instance="cut-off"}', values: '1x30' }
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: CoordFailoverImpossible
+        exp_alerts:
+          - exp_labels: { severity: page, service: app }
+            exp_annotations: { summary: "app: if its primary is lost now, nothing moves by itself", action: "coordctl why app" }
+
   - name: a node that is cut off says nothing about the service
     interval: 1m
     input_series:
