@@ -25,6 +25,17 @@ bool standby_primary_writes(const struct state *s, const struct service *svc)
     return false;
 }
 
+bool standby_primary_is_unseen(const struct state *s, const struct service *svc)
+{
+    if (!lease_live(&svc->lease) || svc->lease.enforcement.holding.in_recovery)
+        return false;
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        if (s->members[i].id != 0 && s->members[i].heard &&
+            svc->views[svc->primary].opinions[i].word != OPINION_UNKNOWN)
+            return false;
+    return true;
+}
+
 /* Has the primary written for longer than the policy's lag since the site last received? */
 static bool missed_too_much(const struct state *s, const struct service *svc, const struct site_view *view)
 {
@@ -35,10 +46,11 @@ static bool missed_too_much(const struct state *s, const struct service *svc, co
     return written_ms - view->unreceived_ms > (int64_t)svc->config.max_lag_ms;
 }
 
-/* Another node hands the holder's renewals on. Perhaps no node that is heard reaches the primary, and only the renewals show that it writes. */
-static bool renews_unheard(const struct state *s, const struct service *svc)
+/* Only the renewals show that the primary writes: no probe gets in, or another node hands them on and perhaps no node that is heard reaches it. */
+static bool renews_unseen(const struct state *s, const struct service *svc)
 {
-    return lease_live(&svc->lease) && svc->renewed_ms == s->now_ms && !state_heard(s, svc->lease.holder);
+    return lease_live(&svc->lease) && svc->renewed_ms == s->now_ms &&
+           (!state_heard(s, svc->lease.holder) || standby_primary_is_unseen(s, svc));
 }
 
 void standby_lag_raised(const struct state *s, struct service *svc)
@@ -103,7 +115,7 @@ bool standby_lacks_old_wal(const struct service *svc, uint64_t received_lsn)
 void standby_follow(struct state *s, service_id service)
 {
     struct service *svc = &s->services[service];
-    bool writes = standby_primary_writes(s, svc) || renews_unheard(s, svc);
+    bool writes = standby_primary_writes(s, svc) || renews_unseen(s, svc);
 
     extend_trail(svc, writes, s->now_ms);
     for (unsigned i = 0; i < svc->config.site_count; i++) {

@@ -55,10 +55,10 @@ bool node_missed_too_much(const struct node *n, service_id service)
     return n->services[service].missed_us > (int64_t)n->state->services[service].config.max_lag_ms * 1000;
 }
 
-/* A primary that hangs renews its lease too. But if another node hands the renewals on, nobody may be able to tell. */
+/* A primary that hangs renews its lease too. But if another node hands the renewals on, or no probe gets in, nobody may be able to tell. */
 static bool renewals_mean_writes(const struct state *s, const struct service *svc)
 {
-    return standby_primary_writes(s, svc) || verdict_renews_unheard(s, svc);
+    return standby_primary_writes(s, svc) || verdict_renews_unheard(s, svc) || standby_primary_is_unseen(s, svc);
 }
 
 /* core/standby counts what this site's standby misses, but only from this node's report on. That report is late if the stream has ended silently, or if there was

@@ -417,7 +417,7 @@ BY_MISSED = {
     'handed_on_renewals_not_counted': Mutant(
         'a standby stays ready while only renewals that are handed on show that the primary writes',
         (
-            ('coordinator/core/standby.c', '|| renews_unheard(s, svc)', ''),
+            ('coordinator/core/standby.c', '|| renews_unseen(s, svc)', ''),
         )),
 }
 

@@ -392,6 +392,23 @@ TEST_ON(renewals_that_are_handed_on_show_that_the_primary_writes, struct core *k
     assert_true(no(k));
 }
 
+/* Its certificate has expired, for the probes as for the standby. Its clients do not verify it. */
+TEST_ON(so_do_those_of_a_primary_that_no_probe_can_judge, struct core *k)
+{
+    struct opinion *of_primary = core_app(k)->views[A].opinions;
+
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        of_primary[i].word = OPINION_UNKNOWN;
+    of_primary[state_member_slot(&k->state, NODE_C)].word = OPINION_FAILED;
+    assert_accepted(core_renew(k, true) && b_says(k, false), k);
+    pass_lag(k);
+    assert_accepted(core_renew(k, true), k);
+    assert_false(core_app(k)->views[B].behind); /* it may hang */
+    of_primary[state_member_slot(&k->state, NODE_C)].word = OPINION_UNKNOWN;
+    assert_accepted(core_renew(k, true), k);
+    assert_true(core_app(k)->views[B].behind);
+}
+
 TEST_ON(renewals_without_new_wal_are_no_writes_unless_they_are_handed_on, struct core *k)
 {
     struct command_renew last;
