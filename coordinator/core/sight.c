@@ -151,15 +151,15 @@ static void take_canary(struct sight_shared *shared, const struct look_begun *be
 
 /* A primary may come back from a restart and refuse coord's login or show a wrong certificate, or the login may have to wait. Such looks tell nothing, so the failure from before would
  * stand, and a server that serves its clients would be replaced. The failure ends once the lease was renewed after it: that shows the right server is
- * back. It stands if the server refuses writes, or is full: clients pile up at a server whose disk hangs. A login that waits
- * says nothing about the disk, so it ends only the failure of a server that was away. */
+ * back. It stands if the server refuses writes. A server that is full, or a login that waits, ends only the failure of a
+ * server that was away: clients also pile up at one whose disk hangs. */
 static void end_old_failure(struct sight *s, enum look look, const struct probe_result *result,
                             const struct lease *lease)
 {
     const struct postgres_view *view = &result->view;
     bool move_could_help = postgres_view_refuses_writes(view) && !text_equal(view->sqlstate, NO_IDS_LEFT);
     bool keeps_us_out = result->outcome == PROBE_NEUTRAL && view->reached && !move_could_help &&
-                        !text_equal(view->sqlstate, TOO_MANY_CONNECTIONS);
+                        (s->was_away[look] || !text_equal(view->sqlstate, TOO_MANY_CONNECTIONS));
     bool is_back = lease_live(lease) && lease->site == s->site && lease->renewed_index > s->failed_index[look];
 
     if (result->outcome == PROBE_FAILED) {

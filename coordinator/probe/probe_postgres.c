@@ -23,6 +23,8 @@
 /* A late connection is waited for this long before a new one is opened: only its own process may hang, or a proxy may have lost it. A login that waits for
  * a lock keeps its place at the server after it was given up. So the time doubles each time connections are given up, until the server answers. */
 #define LATE_MS 10000u
+/* And for at least so many timeouts, in which every profile counts `fall` failures. Clients pile up at a server whose disk hangs, so a new login tells nothing. */
+#define LATE_TIMEOUTS 3u
 #define LATE_DOUBLINGS_MAX 5u
 /* A role may change its own defaults, and the change outlives a stolen password. */
 #define PROBE_OPTIONS PG_OWN_OPTIONS " -c local_preload_libraries= -c role=none"
@@ -224,6 +226,13 @@ static uint32_t allow_ms(struct line *line)
     return longest_ms;
 }
 
+static uint32_t late_allowance_ms(const struct line *line)
+{
+    uint32_t own_ms = LATE_TIMEOUTS * line->timeout_ms;
+
+    return (own_ms > LATE_MS ? own_ms : LATE_MS) << line->probe->given_up;
+}
+
 /* The connection or the query failed. */
 static void line_failed(struct line *line, const char *sqlstate, const struct error *err)
 {
@@ -232,7 +241,7 @@ static void line_failed(struct line *line, const char *sqlstate, const struct er
 
     r.view.reached = pg_was_reached(line->pg);
     line->late_us = clock_now_us();
-    line->late_ms = LATE_MS << line->probe->given_up;
+    line->late_ms = late_allowance_ms(line);
     text_set(r.detail, sizeof r.detail, "%s", err->text);
     if (err->status == STATUS_TIMED_OUT) {
         looks_end(line, EXPIRED, &r);
@@ -415,7 +424,7 @@ static void line_step(struct line *line)
         return; /* on_line_closed continues */
     if (pg_is_late(line->pg) && !is_late(line)) {
         /* Several lines go late together, and count once. */
-        if (line->late_ms == LATE_MS << line->probe->given_up && line->probe->given_up < LATE_DOUBLINGS_MAX)
+        if (line->late_ms == late_allowance_ms(line) && line->probe->given_up < LATE_DOUBLINGS_MAX)
             line->probe->given_up++;
         pg_close(line->pg);
     }

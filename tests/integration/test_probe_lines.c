@@ -122,6 +122,34 @@ TEST(a_server_that_hangs_is_left_alone)
     }
 }
 
+/* With the timing `cautious` the fifth look fails after 17 s. A new connection may find the server full by then. */
+TEST(a_canary_that_hangs_keeps_its_connection_until_enough_looks_have_failed)
+{
+    struct probe *probe = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
+    struct seen last = { .ended = false };
+    int64_t begun_us;
+    unsigned left;
+    bool in_time;
+
+    while (connections_at_server() > 0) /* of earlier tests */
+        pause_ms(10);
+    expect(look(probe, 5000), PROBE_OK);
+    pg_server_signal_all(&server, SIGSTOP);
+    begun_us = clock_now_us();
+    expect(look(probe, 5000), PROBE_FAILED);
+    pause_ms(11000);
+    probe->begin(probe, 5000, EPOCH, on_look, &last);
+    pause_ms(200);
+    left = connections_at_server();
+    in_time = clock_left_ms(begun_us, 19500) > 0;
+    pg_server_signal_all(&server, SIGCONT);
+    loop_until(&loop, &last.ended);
+    close_probe(probe);
+    if (!in_time)
+        skip(); /* the machine stood still, and the connection was rightly given up */
+    assert_int_equal(left, 1);
+}
+
 /* On a long line a login takes more than the time between two looks. Each look that was given up used to take the login with it. */
 TEST(looks_recover_from_a_stall_though_a_login_takes_longer_than_their_interval)
 {

@@ -379,14 +379,30 @@ TEST(a_primary_that_is_back_and_keeps_coord_out_is_not_failed)
     begin();
     *lease = (struct lease){ .state = LEASE_LIVE, .site = 0, .renewed_index = 90 };
     run_until(five_hang, "five looks");
-    answer(probe_of(0, LOOK_READ_FRESH), PROBE_FAILED, NULL);
-    answer(probe_of(0, LOOK_CANARY), PROBE_FAILED, NULL);
+    answer(probe_of(0, LOOK_READ_FRESH), PROBE_FAILED, &(struct postgres_view){ .reached = true });
+    answer(probe_of(0, LOOK_CANARY), PROBE_FAILED, &(struct postgres_view){ .reached = true });
     assert_int_equal(after_refusals(no_login), OPINION_FAILED); /* it may be a new, empty database */
     lease->renewed_index++;
     assert_int_equal(after_refusals(full), OPINION_FAILED);
     assert_int_equal(after_refusals(read_only), OPINION_FAILED);
     assert_int_equal(after_refusals(no_login), OPINION_UNKNOWN);
     assert_int_equal(opinion_of(0).kinds_failed, 0);
+}
+
+/* The pools of its clients have taken every slot before the next look. */
+TEST(nor_is_one_that_was_away_and_is_full)
+{
+    static const struct postgres_view full = { .sqlstate = "53300" };
+    struct lease *lease = &w->state.services[0].lease;
+
+    begin();
+    *lease = (struct lease){ .state = LEASE_LIVE, .site = 0, .renewed_index = 90 };
+    run_until(five_hang, "five looks");
+    answer(probe_of(0, LOOK_READ_FRESH), PROBE_FAILED, NULL);
+    answer(probe_of(0, LOOK_CANARY), PROBE_FAILED, NULL);
+    assert_int_equal(after_refusals(full), OPINION_FAILED);
+    lease->renewed_index++;
+    assert_int_equal(after_refusals(full), OPINION_UNKNOWN);
 }
 
 static bool troubled(void)
