@@ -158,13 +158,17 @@ static void end_old_failure(struct sight *s, enum look look, const struct probe_
 {
     const struct postgres_view *view = &result->view;
     bool move_could_help = postgres_view_refuses_writes(view) && !text_equal(view->sqlstate, NO_IDS_LEFT);
+    /* One look that was too late to reach a server does not show that its hang is over. */
+    bool is_recovered = s->was_away[look] && s->hung_instance != lease->enforcement.instance;
     bool keeps_us_out = result->outcome == PROBE_NEUTRAL && view->reached && !move_could_help &&
-                        (s->was_away[look] || !text_equal(view->sqlstate, TOO_MANY_CONNECTIONS));
+                        (is_recovered || !text_equal(view->sqlstate, TOO_MANY_CONNECTIONS));
     bool is_back = lease_live(lease) && lease->site == s->site && lease->renewed_index > s->failed_index[look];
 
     if (result->outcome == PROBE_FAILED) {
         s->failed_index[look] = lease->renewed_index;
         s->was_away[look] = !view->reached || strncmp(view->sqlstate, STARTS_OR_STOPS, strlen(STARTS_OR_STOPS)) == 0;
+        if (!s->was_away[look])
+            s->hung_instance = lease->enforcement.instance;
     } else if ((result->put_off ? s->was_away[look] : keeps_us_out) && is_back &&
                s->observer.looks[look].is == LOOK_FAILED) {
         observer_forget(&s->observer, look);

@@ -87,6 +87,7 @@ struct sight {
     int64_t received_us;   /* when the look began that last saw it rise; 0: none has */
     uint64_t failed_index[LOOK_COUNT]; /* the lease's renewed_index when the look last failed */
     bool was_away[LOOK_COUNT];         /* at that failure the server was gone, starting or stopping; it did not hang */
+    instance_id hung_instance; /* the last life of the lease's server in which a look was let in and failed; 0: none */
 };
 
 /* Did the server refuse the canary: through its guard, as read-only, or for lack of transaction ids? */

@@ -50,8 +50,8 @@ struct site_view {
     node_id beside_server;              /* the last executor whose server answered at the site's address; 0: none */
     struct opinion opinions[NODES_MAX]; /* by member slot */
     enum verdict verdict;
-    uint8_t evidence;        /* the verdict's evidence, a bit per evidence_kind */
-    bool behind;             /* the primary was seen to write for longer than the policy's lag since unreceived_ms */
+    uint8_t evidence; /* the verdict's evidence, a bit per evidence_kind */
+    bool behind;      /* the primary has written, or may have, for longer than the policy's lag since unreceived_ms */
     bool rival, stands_in;   /* core/rival.h */
     bool left_behind;        /* a third server that has not found the new primary, and will not by itself */
     bool closed_for_good;    /* verdict_closed_for_good, as of the last entry */

@@ -396,12 +396,15 @@ TEST(nor_is_one_that_was_away_and_is_full)
     struct lease *lease = &w->state.services[0].lease;
 
     begin();
-    *lease = (struct lease){ .state = LEASE_LIVE, .site = 0, .renewed_index = 90 };
+    *lease = (struct lease){ .state = LEASE_LIVE, .site = 0, .renewed_index = 90, .enforcement.instance = 1 };
     run_until(five_hang, "five looks");
+    answer(probe_of(0, LOOK_CANARY), PROBE_FAILED, &(struct postgres_view){ .reached = true });
+    run_until(a_canary_hangs, "a turn");
     answer(probe_of(0, LOOK_READ_FRESH), PROBE_FAILED, NULL);
     answer(probe_of(0, LOOK_CANARY), PROBE_FAILED, NULL);
-    assert_int_equal(after_refusals(full), OPINION_FAILED);
     lease->renewed_index++;
+    assert_int_equal(after_refusals(full), OPINION_FAILED); /* it has hung, and not started again since */
+    lease->enforcement.instance++;
     assert_int_equal(after_refusals(full), OPINION_UNKNOWN);
 }
 
