@@ -49,9 +49,9 @@ struct drill {
     bool by_hand;           /* the service stays until an operator brings it home */
     bool scheduled;         /* the schedule began it, so nobody may be watching */
     bool owes_teardown;     /* a clone may exist at `away`; this outlives the end of the drill */
-    node_id clone_node;     /* the one that was told to make it; 0: none */
     uint8_t undone_count;   /* moves home */
     operation_id operation; /* the drill's current operation; 0: none */
+    node_id clone_node;     /* the node that was told to make the clone; 0: none */
     int64_t started_ms, phase_ms, ended_ms;
     int64_t due_ms; /* the next operation begins no sooner */
     char who[WHO_MAX_BYTES];
