@@ -157,6 +157,8 @@ BY_SEEDS = {
         "a move without a fence agent rests on the old primary's clock, although nobody has accepted that",
         (
             ('coordinator/core/promotion.c', '(off == NULL || off->state != RUN_DONE);', 'off != NULL && off->state != RUN_DONE;'),
+            ('coordinator/core/promotion.c', 'return !svc->config.accept_vm_pause && op->kind', 'return false && op->kind'),
+            ('coordinator/core/gates.c', 'return !q->svc->config.accept_vm_pause &&', 'return false &&'),
         )),
     'machine_not_awaited': Mutant(
         'a failover does not wait until the machine is off',
