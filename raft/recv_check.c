@@ -78,13 +78,22 @@ static const char *check_entries(const struct raft *raft, raft_index settled, co
     return NULL;
 }
 
+/* A node that has just joined cannot know how far the cluster has come. */
+static bool is_far_above(uint64_t theirs, uint64_t ours, uint64_t step_max, bool joins)
+{
+    return theirs > ours && theirs - ours > (joins ? RECV_JOIN_STEP_MAX : step_max);
+}
+
 static const char *check_snapshot(const struct raft *raft, raft_index settled, const struct raft_install_snapshot *args)
 {
     if (args->last_index == 0 || args->last_term == 0 || args->last_term > args->term ||
         args->conf_index > args->last_index)
         return "the snapshot has an impossible index or term";
-    if (args->last_index > raft->commit_index && args->last_index - raft->commit_index > RECV_INDEX_STEP_MAX)
+    if (is_far_above(args->last_index, raft->commit_index, RECV_INDEX_STEP_MAX, recv_last_index(raft) == 0))
         return "its snapshot ends far above our log";
+    /* libraft orders snapshots by their term first, and would start from our older one. */
+    if (args->last_index > raft->commit_index && args->last_term < recv_term_at(raft, raft->commit_index))
+        return CONTRADICTS;
     return contradicts(raft, settled, args->last_index, args->last_term) ? CONTRADICTS : NULL;
 }
 
@@ -115,7 +124,7 @@ const char *recv_check(const struct raft *raft, const struct recv_facts *facts, 
         settled = facts->acknowledged;
     if (term == 0)
         return "the message has term 0";
-    if (ours > 0 && term > ours && term - ours > RECV_TERM_STEP_MAX) /* a node that has just joined learns any */
+    if (is_far_above(term, ours, RECV_TERM_STEP_MAX, ours <= 1 && recv_last_index(raft) == 0))
         return "its term is far above ours";
     if (leads && term < ours)
         return NULL; /* libraft answers with our term and looks at nothing else */

@@ -11,6 +11,7 @@
  *                                an entry's term is 0, falls, or is above the message's   loses count of its log
  *                                a command without its frame, a list without members      ends each node that applies it, at each start
  *   InstallSnapshot              of index or term 0; contradicts the same                 throws committed entries away
+ *                                ends in a term before that of a committed entry          starts from an older snapshot, without a log
  *                                ends RECV_INDEX_STEP_MAX above our log                   no place is left for an entry
  *   RequestVote                  for another one than its sender                          a second vote in one term
  *
@@ -32,6 +33,9 @@
 
 /* The most entries while a node was away; 2^23 such messages are needed to wrap. */
 #define RECV_INDEX_STEP_MAX (UINT64_C(1) << 40)
+
+/* Both limits for the first term and the first snapshot that a new member hears of. */
+#define RECV_JOIN_STEP_MAX (UINT64_C(1) << 62)
 
 /* What this node knows of its current term, beside libraft's own memory. */
 struct recv_facts {

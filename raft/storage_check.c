@@ -139,9 +139,9 @@ static enum status metadata_check(struct check *c, struct receipt_content *found
                          c->dir, found->term, told->term);
     if (found->metadata_version == told->metadata_version && found->term == told->term && found->vote == told->vote)
         return STATUS_OK;
-    /* One version newer: libraft wrote it, and the node crashed before it told any peer. */
+    /* One version newer: libraft wrote it, and the node crashed before it told any peer. A node without a log has just joined, and learns any term. */
     if (found->metadata_version == told->metadata_version + 1 && found->term >= told->term &&
-        found->term - told->term <= STORAGE_TERM_JUMP_MAX)
+        (found->term - told->term <= STORAGE_TERM_JUMP_MAX || told->last_index == 0))
         return metadata_write_again(c, one_newer ? "metadata1" : "metadata2");
     return error_set(c->err, STATUS_CORRUPT,
                      "%s/metadata%d (term and vote) is damaged: it says term %" PRIu64

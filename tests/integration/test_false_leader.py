@@ -101,7 +101,7 @@ class FalseLeader(support.LabTest):
         return not self.lab.try_write("site-a")
 
     def steal(self, state):
-        term = self.a.ctl("status")["cluster"]["term"] + 5
+        term = self.a.ctl("status")["cluster"]["term"] + 999_990  # nearly as much as one message may add
         last = self.a.ctl("status")["cluster"]["applied_index"] + 1000
         since = self.a.log.stat().st_size
         self.lead(self.a, term, last, forged(state, last, number(state, EPOCHS), number(state, CONFIGURATION) - 1))
@@ -110,7 +110,7 @@ class FalseLeader(support.LabTest):
         self.a.await_log("a state of a later entry than its own", since)
         self.assertEqual(self.a.service()["primary"], "site-a")
         for node in (self.a, self.b):
-            self.lead(node, term + 1, last, forged(state, last, number(state, EPOCHS) + 7, number(state, CONFIGURATION) + 1))
+            self.lead(node, term + 9, last, forged(state, last, number(state, EPOCHS) + 7, number(state, CONFIGURATION) + 1))
             self.lab.until(lambda at=node: at.ctl("status")["services"] == [], 10, f"the forged state at {node.name}")
 
     def come_back(self, state):

@@ -1,5 +1,6 @@
 /* What a member with a key of the cluster could send and no coordd does: none of it reaches libraft. */
 #include "raft/entry.h"
+#include "raft/recv_check.h"
 #include "test_raft_guard_rig.h"
 #include "tests/test.h"
 
@@ -191,7 +192,8 @@ TEST_ON(a_snapshot_takes_nothing_back_that_is_committed, struct rig *r)
         raft_term term;
         const char *why;
     } wrong[] = { { 0, 0, 5, "impossible" },   { 40, 1, 0, "impossible" },        { 40, 1, 6, "impossible" },
-                  { 40, 41, 5, "impossible" }, { UINT64_MAX, 1, 5, "far above" }, { 21, 1, 3, "contradicts" } };
+                  { 40, 41, 5, "impossible" }, { UINT64_MAX, 1, 5, "far above" }, { 21, 1, 3, "contradicts" },
+                  { 40, 1, 3, "contradicts" } };
     struct raft_message m = { .type = RAFT_INSTALL_SNAPSHOT, .server_id = 2 };
     log_make(r);
     for (size_t i = 0; i <= sizeof wrong / sizeof wrong[0]; i++) {
@@ -205,5 +207,23 @@ TEST_ON(a_snapshot_takes_nothing_back_that_is_committed, struct rig *r)
         }
         expect_refused(r, &m, r->unreadable ? "no state" : wrong[i].why);
     }
+    raft_free(r->raft.trail.records);
+}
+
+/* A thief may have raised both before the cluster was recovered. */
+TEST_ON(a_node_that_has_just_joined_learns_any_term_and_index, struct rig *r)
+{
+    const struct recv_facts facts = { 0 };
+    struct raft_message m = { .type = RAFT_INSTALL_SNAPSHOT, .server_id = 2 };
+    m.install_snapshot = (struct raft_install_snapshot){ .term = 2 * RECV_TERM_STEP_MAX,
+                                                         .last_index = 2 * RECV_INDEX_STEP_MAX,
+                                                         .last_term = 5 };
+    r->raft.current_term = 1; /* as storage_uv_join leaves it */
+    assert_null(recv_check(&r->raft, &facts, &m));
+    log_make(r);
+    r->raft.current_term = 1;
+    assert_says(recv_check(&r->raft, &facts, &m), "its term is far above");
+    m.install_snapshot.term = 5;
+    assert_says(recv_check(&r->raft, &facts, &m), "ends far above");
     raft_free(r->raft.trail.records);
 }
