@@ -484,11 +484,14 @@ static void on_snapshot_loaded(struct raft_io_snapshot_get *request, struct raft
     struct io_guard_load *load = request->data;
     struct raft_io_snapshot_get *user = load->user;
     raft_io_snapshot_get_cb cb = load->cb;
-    if (status == 0) {
-        load->guard->loaded_index = snapshot->index;
-        load->guard->loaded_term = snapshot->term;
-    }
+    struct io_guard *g = load->guard;
     raft_free(load);
+    if (status != 0) {
+        io_guard_fail(g, "reading the snapshot for another node failed: %s", raft_strerror(status));
+        return;
+    }
+    g->loaded_index = snapshot->index;
+    g->loaded_term = snapshot->term;
     cb(user, snapshot, status);
 }
 

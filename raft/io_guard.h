@@ -24,7 +24,8 @@
  * 16. an append that would cut the log is dropped while this node writes a snapshot; the leader sends it again. libraft may forget the cut then
  *     (UvBarrier loses the second barrier), and would store the new entries behind the old ones and acknowledge them;
  * 17. the vote requests of a node that is handed the lead may depose a leader in that one election. libraft keeps the permission for as long as the node is a
- *     candidate, so one that cannot win would end every later term.
+ *     candidate, so one that cannot win would end every later term;
+ * 18. a snapshot that cannot be read for a peer is fatal: libraft would free two pointers that it has never set.
  *
  * After `fatal` returned (it does so only in a simulator or a test) the guard is dead: nothing passes in either direction until close. */
 #ifndef COORD_RAFT_IO_GUARD_H

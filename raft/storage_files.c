@@ -215,7 +215,7 @@ static bool begins(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* The texts are those of libraft's uv_truncate.c and uv_finalize.c. Of each pair the first comes from the pool, the second from the loop when the pool is done. */
+/* The texts are those of libraft's uv_truncate.c, uv_finalize.c and uv_snapshot.c. Of each pair the first comes from the pool, the second from the loop when the pool is done. */
 static void on_trace(struct raft_tracer *tracer, int type, const void *data)
 {
     struct cut_watch *w = tracer->impl;
@@ -232,6 +232,8 @@ static void on_trace(struct raft_tracer *tracer, int type, const void *data)
         w->left_open = true;
     } else if (begins(info->diagnostic.message, "uv finalize after work segment") && w->left_open) {
         w->failed(w->ctx, "closing a file of the Raft log failed: the disk fails or is full");
+    } else if (strcmp(info->diagnostic.message, "retry snapshot write") == 0) {
+        w->failed(w->ctx, "writing a snapshot failed: the disk fails or is full, or its file system lacks O_TMPFILE");
     }
 }
 

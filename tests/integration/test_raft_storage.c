@@ -342,6 +342,46 @@ TEST(a_file_of_the_log_that_cannot_be_closed_ends_the_node)
     cluster_expect_all(30);
 }
 
+TEST(a_snapshot_that_cannot_be_written_ends_the_node)
+{
+    const char *dir = small_disk();
+
+    cluster.threshold = "20";
+    cluster.trailing = "5";
+    cluster_start(2);
+    cluster_start(3);
+    cluster_leader();
+    cluster_start(1);
+    cluster_put(2, 0);
+    cluster_expect_all(1);
+    shell("dd if=/dev/zero of=%s/fill bs=1M count=400 status=none 2>/dev/null || true", dir);
+    for (unsigned n = 1; n < 30; n++)
+        cluster_put(2, n);
+    assert_int_equal(cluster_ended(1), 42);
+    shell("grep -q 'writing a snapshot failed' %s/stderr1 && rm %s/fill", cluster.dir, dir);
+    cluster_start(1);
+    cluster_expect_all(30);
+}
+
+TEST(a_snapshot_that_cannot_be_read_for_a_peer_ends_the_leader_in_order)
+{
+    unsigned leader;
+
+    cluster.threshold = "20";
+    cluster.trailing = "5";
+    cluster_start(2);
+    cluster_start(3);
+    leader = cluster_leader();
+    for (unsigned n = 0; n < 30; n++)
+        cluster_put(2, n);
+    shell("cd %s/node/raft && timeout 60 sh -c 'until ls snapshot*.meta; do sleep 0.05; done' >/dev/null 2>&1 && "
+          "truncate -s 40 snapshot*.meta",
+          cluster.nodes[leader].dir);
+    cluster_start(1);
+    assert_int_equal(cluster_ended(leader), 42);
+    shell("grep -q 'reading the snapshot for another node failed' %s/stderr%u", cluster.dir, leader);
+}
+
 /* ---- strangers ---- */
 
 /* What is said inside of TLS, said without it. */
