@@ -91,6 +91,9 @@ static enum status refusal_text(const struct tls *t, struct error *err)
         (void)refused_by_peer(reason - ALERT_REASON, err);
     } else if (reason == SSL_R_UNSUPPORTED_PROTOCOL || reason == SSL_R_WRONG_SSL_VERSION) {
         error_set(err, STATUS_REFUSED, "it does not offer TLS 1.3");
+    } else if (reason == SSL_R_EXCESSIVE_MESSAGE_SIZE) {
+        error_set(err, STATUS_REFUSED, "it sends too long a message: its certificates may take %d bytes together",
+                  TLS_CHAIN_MAX_BYTES);
     } else if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
         error_set(err, STATUS_REFUSED, "it shows no certificate");
     } else {
@@ -146,10 +149,12 @@ struct tls *tls_create(struct tls_context *c, const struct tls_options *options,
     if (!options->certificate_optional)
         mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
     SSL_set_verify(t->ssl, mode, on_verify);
-    if (options->side == TLS_SERVER)
+    if (options->side == TLS_SERVER) {
+        (void)SSL_set_max_cert_list(t->ssl, TLS_CHAIN_MAX_BYTES);
         SSL_set_accept_state(t->ssl);
-    else
+    } else {
         SSL_set_connect_state(t->ssl);
+    }
     if (options->side == TLS_SERVER || handshake(t, &failed) == STATUS_OK)
         return t;
 fail:

@@ -179,6 +179,16 @@ static enum status load_key(struct tls_context *c, struct error *err)
     return err->status;
 }
 
+/* The length of the message that carries them (RFC 8446, 4.4.2). */
+static long chain_bytes(const STACK_OF(X509) * all)
+{
+    long bytes = 4;
+
+    for (int i = 0; i < sk_X509_num(all); i++)
+        bytes += 5 + i2d_X509(sk_X509_value(all, i), NULL);
+    return bytes;
+}
+
 static enum status load_certificate(struct tls_context *c, struct error *err)
 {
     const char *path = c->paths[FILE_CERTIFICATE];
@@ -197,6 +207,11 @@ static enum status load_certificate(struct tls_context *c, struct error *err)
             "certificate %s: it must name exactly one of coord:node:ID, coord:operator:NAME, coord:viewer:NAME as "
             "URI among its alternative names",
             path);
+    else if (chain_bytes(all) > TLS_CHAIN_MAX_BYTES)
+        error_set(err, STATUS_INVALID,
+                  "certificate %s: its certificates take %ld bytes, and a node accepts %d: leave the root out, or use "
+                  "fewer intermediate authorities",
+                  path, chain_bytes(all), TLS_CHAIN_MAX_BYTES);
     for (int i = 1; i < sk_X509_num(all) && err->status == STATUS_OK; i++)
         if (SSL_CTX_add1_chain_cert(c->ssl, sk_X509_value(all, i)) != 1)
             error_set(err, STATUS_INVALID, "certificate %s: number %d in it: %s", path, i + 1, tls_openssl_reason());
@@ -298,6 +313,8 @@ static enum status load(struct tls_context *c, struct error *err)
     c->ssl = SSL_CTX_new(TLS_method());
     ASSERT(c->ssl != NULL);
     ASSERT(SSL_CTX_set_min_proto_version(c->ssl, TLS1_3_VERSION) == 1);
+    /* Otherwise a stranger may choose ffdhe8192, which costs twenty times as much. A host in FIPS mode may lack X25519. */
+    ASSERT(SSL_CTX_set1_groups_list(c->ssl, "X25519:P-256") == 1 || SSL_CTX_set1_groups_list(c->ssl, "P-256") == 1);
     ASSERT(SSL_CTX_set_num_tickets(c->ssl, 0) == 1);
     SSL_CTX_set_session_cache_mode(c->ssl, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_mode(c->ssl, SSL_MODE_RELEASE_BUFFERS);

@@ -9,6 +9,8 @@
 #include <time.h>
 
 #define AUTHORITIES_MAX 16 /* in one file */
+/* OpenSSL decodes every certificate that a stranger sends before it verifies one, and by default takes 100 KiB of them. */
+#define TLS_CHAIN_MAX_BYTES 8192
 
 enum { FILE_CERTIFICATE, FILE_KEY, FILE_AUTHORITY, FILE_COUNT };
 

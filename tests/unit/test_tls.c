@@ -168,64 +168,83 @@ TEST(a_certificate_out_of_its_time_is_refused)
                    "the peer refuses the connection: ", "(node 2) is not accepted: certificate is not yet valid");
 }
 
+/* A client that is not ours meets node 1. Frees `foreign`; the caller destroys the result's `tls`. */
+static struct end meet_foreign(SSL_CTX *foreign, bool certificate_optional)
+{
+    const struct tls_options options = { .side = TLS_SERVER, .certificate_optional = certificate_optional };
+    struct tls_context *one = tls_fixture_context("node1", "ca");
+    struct end server = { 0 };
+    uint8_t bytes[CHUNK_MAX];
+    size_t there;
+    SSL *client = SSL_new(foreign);
+    BIO *in = BIO_new(BIO_s_mem()), *out = BIO_new(BIO_s_mem());
+
+    SSL_set_bio(client, in, out);
+    SSL_set_connect_state(client);
+    server.tls = tls_create(one, &options, &server.err);
+    for (unsigned turn = 0; turn < 4 && server.err.status == STATUS_OK; turn++) {
+        while ((there = tls_output(server.tls, bytes, sizeof bytes)) > 0)
+            assert_int_equal(BIO_write(in, bytes, (int)there), there);
+        (void)SSL_do_handshake(client);
+        int length = BIO_read(out, bytes, sizeof bytes);
+        if (length > 0)
+            end_take(&server, bytes, (size_t)length);
+    }
+    SSL_free(client);
+    SSL_CTX_free(foreign);
+    tls_context_destroy(one);
+    return server;
+}
+
 TEST(without_a_certificate_only_where_it_is_optional)
 {
-    static const bool optional[] = { false, true };
-    struct tls_context *one = tls_fixture_context("node1", "ca");
-    SSL_CTX *bare = SSL_CTX_new(TLS_client_method());
+    for (unsigned optional = 0; optional < 2; optional++) {
+        struct end server = meet_foreign(SSL_CTX_new(TLS_client_method()), optional);
 
-    for (unsigned i = 0; i < 2; i++) {
-        struct end server = { 0 };
-        uint8_t bytes[CHUNK_MAX];
-        size_t there;
-        SSL *client = SSL_new(bare);
-        BIO *in = BIO_new(BIO_s_mem()), *out = BIO_new(BIO_s_mem());
-        SSL_set_bio(client, in, out);
-        SSL_set_connect_state(client);
-        server.tls = tls_create(one, &(struct tls_options){ .side = TLS_SERVER, .certificate_optional = optional[i] },
-                                &server.err);
-        for (unsigned turn = 0; turn < 4; turn++) {
-            (void)SSL_do_handshake(client);
-            int length = BIO_read(out, bytes, sizeof bytes);
-            if (length > 0)
-                end_take(&server, bytes, (size_t)length);
-            while ((there = tls_output(server.tls, bytes, sizeof bytes)) > 0)
-                assert_int_equal(BIO_write(in, bytes, (int)there), there);
-        }
-        assert_int_equal(tls_established(server.tls), optional[i]);
+        assert_int_equal(tls_established(server.tls), optional);
         assert_int_equal(tls_peer(server.tls)->kind, TLS_NOBODY);
-        if (!optional[i])
+        if (!optional)
             expect_text(&server.err, STATUS_REFUSED, "it shows no certificate");
-        SSL_free(client);
         tls_destroy(server.tls);
     }
-    SSL_CTX_free(bare);
-    tls_context_destroy(one);
 }
 
 TEST(an_older_tls_is_refused)
 {
-    struct tls_context *one = tls_fixture_context("node1", "ca");
     SSL_CTX *old = SSL_CTX_new(TLS_client_method());
-    struct end server = { 0 };
-    uint8_t bytes[CHUNK_MAX];
 
     assert_int_equal(SSL_CTX_set_max_proto_version(old, TLS1_2_VERSION), 1);
-    SSL *client = SSL_new(old);
-    BIO *in = BIO_new(BIO_s_mem()), *out = BIO_new(BIO_s_mem());
-    SSL_set_bio(client, in, out);
-    SSL_set_connect_state(client);
-    (void)SSL_do_handshake(client);
-    int length = BIO_read(out, bytes, sizeof bytes);
-    assert_true(length > 0);
-    server.tls = tls_create(one, &any_server, &server.err);
-    end_take(&server, bytes, (size_t)length);
+    struct end server = meet_foreign(old, false);
     expect_text(&server.err, STATUS_REFUSED, "it does not offer TLS 1.3");
     assert_true(tls_output_bytes(server.tls) > 0); /* and is told so */
-    SSL_free(client);
-    SSL_CTX_free(old);
     tls_destroy(server.tls);
-    tls_context_destroy(one);
+}
+
+TEST(a_client_cannot_choose_a_costly_key_exchange)
+{
+    static const char *const groups[] = { "P-256", "P-521", "ffdhe8192" };
+
+    for (unsigned i = 0; i < 3; i++) {
+        SSL_CTX *foreign = SSL_CTX_new(TLS_client_method());
+
+        assert_int_equal(SSL_CTX_set1_groups_list(foreign, groups[i]), 1);
+        struct end server = meet_foreign(foreign, true);
+        assert_int_equal(tls_established(server.tls), i == 0);
+        tls_destroy(server.tls);
+    }
+}
+
+TEST(a_long_list_of_certificates_is_refused_unread)
+{
+    SSL_CTX *foreign = SSL_CTX_new(TLS_client_method());
+
+    assert_int_equal(SSL_CTX_use_certificate_file(foreign, tls_fixture_path("node2", "crt"), SSL_FILETYPE_PEM), 1);
+    assert_int_equal(SSL_CTX_use_PrivateKey_file(foreign, tls_fixture_path("node2", "key"), SSL_FILETYPE_PEM), 1);
+    for (unsigned i = 0; i < 40; i++)
+        assert_int_equal(SSL_CTX_add1_chain_cert(foreign, SSL_CTX_get0_certificate(foreign)), 1);
+    struct end server = meet_foreign(foreign, false);
+    expect_text(&server.err, STATUS_REFUSED, "its certificates may take 8192 bytes");
+    tls_destroy(server.tls);
 }
 
 TEST(what_is_no_tls_is_said_to_be_none)
@@ -340,6 +359,17 @@ TEST(each_bad_file_is_named_with_what_is_wrong)
                "MIHsMFcGCSqGSIb3DQEFDTBKMCkGCSqGSIb3DQEFDDAcBAg=\n-----END ENCRYPTED PRIVATE KEY-----\n");
     assert_int_equal(chmod(tls_fixture_path("locked", "key"), 0600), 0);
     expect_no_context("node1", "locked", "ca", STATUS_INVALID, "locked.key: ");
+}
+
+TEST(a_certificate_that_no_node_would_read_is_a_bad_file)
+{
+    char long_uri[8192];
+
+    memset(long_uri, 'x', sizeof long_uri - 1);
+    long_uri[sizeof long_uri - 1] = '\0';
+    tls_fixture_certificate(
+        "long", &(struct tls_fixture_certificate){ .authority = "ca", .uris = { "coord:node:1", long_uri } });
+    expect_no_context("long", "long", "ca", STATUS_INVALID, "a node accepts 8192");
 }
 
 /* OpenSSL refuses a key of 1024 bits anywhere in the chain. A running node reads the file by itself, and must outlive it. */

@@ -107,7 +107,7 @@ void tls_fixture_authority(const char *name)
 
 void tls_fixture_certificate(const char *name, const struct tls_fixture_certificate *what)
 {
-    char names[256] = "DNS:nobody.example";
+    char names[9000] = "DNS:nobody.example";
     bool default_time = what->begin_s == 0 && what->end_s == 0;
     EVP_PKEY *key = EVP_EC_gen("P-256");
     X509 *made = begin(name, key, default_time ? -3600 : what->begin_s, default_time ? DAY_S : what->end_s);
