@@ -135,7 +135,8 @@ static enum status call_servers(const struct ctl *ctl, struct http_call_request 
             *err = ERROR_NONE;
         }
         status = http_call(request, answer, err);
-        if (status != STATUS_UNREACHABLE)
+        /* A certificate that one side refuses may be that node's problem alone. An order is not repeated: the alert may have come after it. */
+        if (status != STATUS_UNREACHABLE && !(status == STATUS_REFUSED && text_equal(request->method, "GET")))
             return status;
     }
     r->current = first;

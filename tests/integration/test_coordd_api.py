@@ -82,6 +82,20 @@ class Api(support.LabTest):
         self.assertIn(f"coordctl: {self.nodes[0].api}: Connection refused; asking {self.nodes[1].api}\n", err)
         self.assertIn(f"node {self.nodes[1].name} at", out)
 
+    def test_a_node_whose_certificate_is_refused_is_said_and_another_one_asked(self):
+        odd, *others = self.nodes
+        self.start(*others)
+        other = self.authority.with_name("other-authority")
+        self.pki("init", str(other))
+        self.pki("node", str(other), odd.name, "--id", str(odd.me.id), "--address", odd.me.address)
+        for file in (other / odd.name).iterdir():
+            shutil.copyfile(file, odd.certificates / file.name)
+        odd.start()
+        odd.await_log("event=started ")
+        _, out, err = self.ctl("bob", self.nodes, "status")
+        self.assertIn(f"another authority signed it; asking {others[0].api}\n", err)
+        self.assertIn(f"node {others[0].name} at", out)
+
     def test_a_node_without_a_leader_is_passed_over_or_its_answer_marked(self):
         alone, *others = self.nodes
         shutil.rmtree(alone.directory / "coord")
