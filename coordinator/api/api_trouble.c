@@ -24,8 +24,8 @@ struct api_judgement api_judge_certificates(const struct api_node *node)
     if (node->tls_error != NULL && node->tls_error[0] != '\0' && health != API_CRITICAL) {
         api_say(&out, API_WARNING,
                 "the new certificate cannot be used: the old one is in force, and coordd would not work after a "
-                "restart: %s",
-                node->tls_error);
+                "restart%s: %s",
+                node->distrusted != NULL ? ". It lacks a peer's authority, so restart no node" : "", node->tls_error);
         api_way_out(&out, "install the files that coordctl pki node makes, owned by coordd's account; coordd reads "
                           "them within a minute. Logins to PostgreSQL use the authority's file as it is now");
     } else if (node->distrusted != NULL && health != API_CRITICAL) {

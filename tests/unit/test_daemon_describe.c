@@ -327,6 +327,16 @@ TEST(other_nodes_are_told_what_is_critical_before_any_warning)
     assert_says(told.text, "would not start again");
 }
 
+TEST(a_file_that_cannot_be_used_does_not_hide_a_missing_authority)
+{
+    struct api_trouble told;
+
+    host = (struct api_node){ .tls_error = "bad", .distrusted = "b1" };
+    service_trouble = "";
+    tell_others(&told);
+    assert_says(told.text, "restart no node");
+}
+
 TEST(a_missing_authority_is_a_warning_about_every_service)
 {
     struct api_trouble told;
