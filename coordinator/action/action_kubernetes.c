@@ -16,6 +16,7 @@
 #define FOLDER_MAX_BYTES 150 /* with a path in it, it is one word of a command */
 #define WORDS_BEFORE 6       /* of a command, before its workloads */
 #define COMMAND_TEXT_MAX 700
+#define LOOK_AGAIN_MS 2000
 #define COUNTS "replicas:"
 #define REQUEST_TIMEOUT "--request-timeout=30s" /* a cluster that hangs is asked again, not waited for */
 
@@ -498,11 +499,29 @@ static void next(struct attempt *a)
     }
 }
 
+static bool says(const struct error *err, const char *words)
+{
+    return err != NULL && strstr(err->text, words) != NULL;
+}
+
+/* kubectl does not wait for a Deployment that is overdue. But a release that reached the standby site long ago may only have lacked a database that takes writes. */
+static void look_again(struct attempt *a, const struct error *err)
+{
+    ((struct kubernetes_step *)a->self)->place--;
+    step_waits(a, "a workload that is overdue (%s)", err->text);
+    step_sleep(a, LOOK_AGAIN_MS, next);
+}
+
 static void on_ended(struct attempt *a, const struct error *err)
 {
+    const struct kubernetes_keys *keys = a->with;
     const struct kubernetes_step *k = a->self;
 
-    if (err != NULL && k->right[0] != '\0' && strncmp(a->output, "no", 2) == 0)
+    if (says(err, "exceeded its progress deadline"))
+        look_again(a, err);
+    else if (a->checks && keys->unchecked && (says(err, "no matches for kind") || says(err, "CRDs are installed")))
+        next(a); /* an earlier step of the move may define that kind */
+    else if (err != NULL && k->right[0] != '\0' && strncmp(a->output, "no", 2) == 0)
         step_end_failed(a, "the kubeconfig's account may not %s: give it the rules in docs/configuration.md", k->right);
     else if (err != NULL && k->dry_run)
         step_end_failed(a, "dry run (`unchecked: true` if only a move can pass it): %s", TEXT_SHORT(err->text, 100));

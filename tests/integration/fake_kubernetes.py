@@ -98,7 +98,8 @@ class Fake(ThreadingHTTPServer):
         self.server_close()
 
     def get(self, namespace: str, kind: str, name: str) -> dict | None:
-        return self.objects.get((namespace, kind, name))
+        thing = self.objects.get((namespace, kind, name))
+        return thing and self.seen(thing)
 
     def deny(self, verb: str, resource: str) -> None:
         """Counts only when kubectl asks for the right."""
@@ -113,6 +114,8 @@ class Fake(ThreadingHTTPServer):
             thing["status"] = {"observedGeneration": thing["metadata"]["generation"], "replicas": wanted, "updatedReplicas": wanted, "readyReplicas": ready,
                                "availableReplicas": ready, "unavailableReplicas": wanted - ready,
                                "conditions": [{"type": "Available", "status": str(ready == wanted)}]}
+            if ready < wanted and thing["spec"].get("progressDeadlineSeconds") == 1:
+                thing["status"]["conditions"].append({"type": "Progressing", "status": "False", "reason": "ProgressDeadlineExceeded"})
         return thing
 
 

@@ -125,6 +125,20 @@ class Kubernetes(unittest.TestCase):
         self.cluster.hold_node(False)
         self.assertRegex(process.communicate(timeout=60)[0], "^1 workload stopped")
 
+    def test_a_workload_that_was_overdue_before_the_move_is_waited_for(self) -> None:
+        self.cluster.start = False
+        edit(self.host / "manifests/worker.yaml", "replicas: 2", "replicas: 2\n  progressDeadlineSeconds: 1")
+        self.assertTrue(self.do(apply="worker.yaml")[0])
+        deadline = time.monotonic() + 60
+        while "ProgressDeadlineExceeded" not in str(self.cluster.get(*WORKER)):
+            self.assertLess(time.monotonic(), deadline, "it never becomes overdue")
+            time.sleep(0.1)
+        process = self.begin(workloads=["deployment/worker"])
+        with self.assertRaises(subprocess.TimeoutExpired):
+            process.wait(3)
+        self.cluster.start = True
+        self.assertRegex(process.communicate(timeout=60)[0], "^1 workload ready after ")
+
     def test_a_condition_is_waited_for(self) -> None:
         self.cluster.start = False
         self.assertTrue(self.do(apply="worker.yaml")[0])
@@ -156,6 +170,10 @@ class Kubernetes(unittest.TestCase):
         (self.host / "manifests/bad.yaml").write_text(MANIFEST.replace("replicas: 2", "replicas: -2"), encoding="utf-8")
         self.assertRegex(self.do(apply="bad.yaml")[1], "(?i)^dry run .*unchecked: true.*(invalid|greater than or equal to 0)")
         self.assertTrue(self.do(apply="bad.yaml", unchecked=True)[0])
+        (self.host / "manifests/later.yaml").write_text("apiVersion: example.test/v1\nkind: Queue\nmetadata: { name: jobs }\n", encoding="utf-8")
+        self.assertFalse(self.do(apply="later.yaml")[0])
+        self.assertTrue(self.do(apply="later.yaml", unchecked=True)[0])
+        self.assertFalse(self.do(apply="nowhere.yaml", unchecked=True)[0])
 
     @mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53")
     def test_a_check_finds_a_right_that_the_step_needs_and_no_other(self) -> None:
