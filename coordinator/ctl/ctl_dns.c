@@ -107,16 +107,18 @@ static void aws_home(FILE *out, const struct pair *last)
                   last->zone, last->next, last->type, last->ttl_s, last->now, last->next);
 }
 
-/* The plain records of the clients' name go in the change that brings the pair: the name always has an answer, and none that stays at the old site. */
+/* The plain records of the clients' name go in the change that brings the pair: the name always has an answer, and none that stays at the old site.
+ * So does the pair of a site that was the first in an earlier plan: a name can have only one. */
 static void aws_pair(FILE *out, const struct pair *p)
 {
     (void)fprintf(out,
                   "old=$(aws route53 list-resource-record-sets --hosted-zone-id %s --output json --query \\\n"
                   "    \"ResourceRecordSets[?Name=='%s.' && contains(['A','AAAA','CNAME'],Type) && "
-                  "!SetIdentifier].{Action:'DELETE',ResourceRecordSet:@}\" | sed '1s/^\\[//; $s/\\]$//')\n"
+                  "(!SetIdentifier ||\n    (Failover && !contains(['%s','not "
+                  "%s'],SetIdentifier)))].{Action:'DELETE',ResourceRecordSet:@}\" | sed '1s/^\\[//; $s/\\]$//')\n"
                   "aws route53 change-resource-record-sets --hosted-zone-id %s --change-batch "
                   "'{\"Changes\":['\"${old:+$old,}\"'\n",
-                  p->zone, p->name, p->zone);
+                  p->zone, p->name, p->place.site, p->place.site, p->zone);
     (void)fprintf(
         out,
         "  {\"Action\":\"UPSERT\",\"ResourceRecordSet\":{\"Name\":\"%s\",\"Type\":\"%s\",\"SetIdentifier\":\"%s\","
@@ -196,6 +198,7 @@ static void terraform_home(FILE *out, const struct pair *last)
                   "  type    = \"%s\"\n"
                   "  ttl     = %" PRId64 "\n"
                   "  records = [\"%s\"]\n"
+                  "\n  allow_overwrite = true # coordctl takeover may have made it\n"
                   "  lifecycle { ignore_changes = [ttl, records] } # coord changes them\n"
                   "}\n",
                   last->service, last->step, last->zone, last->next, last->type, last->ttl_s, last->now);

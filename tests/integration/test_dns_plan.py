@@ -96,6 +96,9 @@ class DnsPlan(support.LabTest):
         self.assertIn(f"{HOME} is left as it is", self.lab.dns.run(known + records))
         self.assertEqual(self.lab.dns.look(), made)
 
+        self.lab.dns.run(known + records.replace("site-a", "site-x"))  # as after the first site was replaced
+        self.assertEqual(sorted(one["SetIdentifier"] for one in self.lab.dns.look().named(SERVICE_NAME, "A")), ["not site-x", "site-x"])
+
     def test_records_of_each_site_get_its_health_check(self):
         def record(address, **more):
             return {"Name": SERVICE_NAME, "Type": "A", "TTL": 1, "ResourceRecords": [{"Value": address}], **more}
