@@ -5,7 +5,8 @@ set -eu
 action='' region='' instance='' power_timeout=40
 
 fail() { echo "$*" >&2; exit 1; }
-ec2() { aws --region "$region" --output text --cli-connect-timeout 5 --cli-read-timeout 10 ec2 "$@" --instance-ids "$instance"; }
+amazon() { aws --region "$region" --output text --cli-connect-timeout 5 --cli-read-timeout 10 ec2 "$@"; }
+ec2() { amazon "$@" --instance-ids "$instance"; }
 
 look() {
     local seen
@@ -17,11 +18,13 @@ look() {
 
 is_off() { [[ $state == stopped || $state == terminated ]]; }
 
-# An instance that may not be stopped looks like any other, so the order is tried without effect.
+# An instance that may not be stopped looks like any other, so the order is tried without effect. That trial is only about the account's rights.
 check_right() {
     local said
     said=$(ec2 stop-instances --force --dry-run 2>&1) || true
     [[ $said == *DryRunOperation* ]] || fail "this account may not stop instance $instance: $said"
+    said=$(amazon describe-instance-attribute --instance-id "$instance" --attribute disableApiStop --query DisableApiStop.Value) || exit 1
+    [[ $said != True ]] || fail "instance $instance has stop protection: take it away with modify-instance-attribute --no-disable-api-stop"
 }
 
 while IFS='=' read -r key value; do

@@ -54,6 +54,8 @@ class Ec2(Agent):
         self.assertEqual(self.agent("off", ours), (0, ""))
         self.assertEqual(self.agent("status", ours), (2, f"Machine: {ours}\nStatus: OFF\n"))
         self.assertEqual(self.agent("status", other), (0, f"Machine: {other}\nStatus: ON\n"))
+        subprocess.run(["aws", "--region", self.REGION, "ec2", "modify-instance-attribute", "--instance-id", other, "--disable-api-stop"], check=True)
+        self.assertIn("has stop protection", self.agent("status", other)[1])
         code, said = self.agent("status", ours, "eu-west-1")
         self.assertEqual((code, "NotFound" in said), (1, True), said)
 
