@@ -14,6 +14,7 @@
 #define LOGIN_TIMEOUT_MS 2000u
 #define LOGIN_HANGS_MS 300000u
 #define LOGIN_PERIOD_US 10000000
+#define LOGIN_AT_START_US 1000000
 #define LOGIN_FAILURES 2 /* in a row, before status warns: one may be a busy moment */
 #define VOLUME_TURNS 2   /* without a good answer: a volume that is only slow must not prevent a failover */
 #define STARTS_OR_STOPS "57P03"
@@ -131,6 +132,9 @@ static void on_login(void *ctx, const char *sqlstate, const struct error *err)
 
     guard->login_failures = err == NULL || text_equal(sqlstate, STARTS_OR_STOPS) ? 0 : guard->login_failures + 1;
     guard->login_unreached = err != NULL && err->status == STATUS_UNREACHABLE;
+    /* Until the first login, nobody corrects a synchronous_standby_names for which commits may wait. */
+    if (err != NULL && text_equal(sqlstate, STARTS_OR_STOPS) && !guard->login_own)
+        guard->login_due_us = clock_now_us() + LOGIN_AT_START_US;
     if (err == NULL)
         guard->login_look = data_dir_job_begin(
             &guard->daemon->loop, &(struct data_dir_order){ DATA_DIR_HOLDS, .pid = pg_backend(guard->login) },
