@@ -84,8 +84,8 @@ static bool is_lost(const struct service *svc)
     return !lease_live(&svc->lease) || verdict_accuses_primary(svc);
 }
 
-/* That depends on the mode in which the last writes were acknowledged. But a `sync` primary without a standby may look failed only because its clients pile up,
- * and sync_degradable is the way out. */
+/* That depends on the mode in which the last writes were acknowledged. A change to sync_degradable is harmless: it keeps the partner for as long as
+ * the primary is accused. */
 static bool changes_who_may_take_over(const struct service *svc, const struct service_config *next)
 {
     return next->replication != svc->config.replication && svc->armed && svc->primary != SITE_NONE && is_lost(svc) &&
