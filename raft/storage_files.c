@@ -233,7 +233,7 @@ static void on_trace(struct raft_tracer *tracer, int type, const void *data)
     } else if (begins(info->diagnostic.message, "uv finalize after work segment") && w->left_open) {
         w->failed(w->ctx, "closing a file of the Raft log failed: the disk fails or is full");
     } else if (strcmp(info->diagnostic.message, "retry snapshot write") == 0) {
-        w->failed(w->ctx, "writing a snapshot failed: the disk fails or is full, or its file system lacks O_TMPFILE");
+        w->failed(w->ctx, "writing a snapshot failed: the disk fails or is full");
     }
 }
 

@@ -6,6 +6,7 @@
 #include "raft/storage_files.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -24,6 +25,18 @@ static enum status space_check(const struct storage_uv *storage, struct error *e
     if (free_bytes < SPACE_MIN_BYTES)
         return error_set(err, STATUS_REFUSED, "%s: %" PRIu64 " MiB free; a node needs %llu MiB", storage->raft_dir,
                          free_bytes >> 20, SPACE_MIN_BYTES >> 20);
+    return STATUS_OK;
+}
+
+/* libraft needs this first for a snapshot, and all nodes take their first one at the same entry. Other errors show at the first write. */
+static enum status tmpfile_check(const struct storage_uv *storage, struct error *err)
+{
+    int fd = open(storage->raft_dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    if (fd < 0 && errno == EOPNOTSUPP)
+        return error_set(err, STATUS_REFUSED, "%s: its file system lacks O_TMPFILE: move data_dir to a local disk",
+                         storage->raft_dir);
+    if (fd >= 0)
+        close(fd);
     return STATUS_OK;
 }
 
@@ -90,6 +103,8 @@ enum status storage_uv_open(struct storage_uv *storage, const char *data_dir, st
         status = log_check(storage, err);
     if (status == STATUS_OK)
         status = space_check(storage, err);
+    if (status == STATUS_OK)
+        status = tmpfile_check(storage, err);
     if (status != STATUS_OK)
         storage_uv_close(storage);
     return status;

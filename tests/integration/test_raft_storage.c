@@ -1,9 +1,16 @@
 /* What a node may start from, what it must refuse, and who may connect to it. */
 #include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <poll.h>
 #include <signal.h>
+#include <stddef.h>
 #include <sys/mount.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -361,6 +368,34 @@ TEST(a_snapshot_that_cannot_be_written_ends_the_node)
     shell("grep -q 'writing a snapshot failed' %s/stderr1 && rm %s/fill", cluster.dir, dir);
     cluster_start(1);
     cluster_expect_all(30);
+}
+
+/* A child is answered as by NFS. */
+TEST(a_file_system_that_cannot_hold_snapshots_is_refused_at_the_start)
+{
+    struct sock_filter rules[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_openat, 0, 3),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[2])),
+        BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, O_TMPFILE & ~O_DIRECTORY, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EOPNOTSUPP),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+    };
+    const struct sock_fprog filter = { .len = sizeof rules / sizeof rules[0], .filter = rules };
+    pid_t child = fork();
+    int ended;
+
+    if (child == 0) {
+        struct storage_uv storage;
+        struct error err = ERROR_NONE;
+
+        if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 || prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) != 0)
+            _exit(2);
+        _exit(storage_uv_open(&storage, cluster.nodes[1].dir, &err) != STATUS_REFUSED ||
+              strstr(err.text, "O_TMPFILE") == NULL);
+    }
+    assert_int_equal(waitpid(child, &ended, 0), child);
+    assert_int_equal(ended, 0);
 }
 
 TEST(a_snapshot_that_cannot_be_read_for_a_peer_ends_the_leader_in_order)
