@@ -23,7 +23,8 @@ check_right() {
     local said
     said=$(ec2 stop-instances --force --dry-run 2>&1) || true
     [[ $said == *DryRunOperation* ]] || fail "this account may not stop instance $instance: $said"
-    said=$(amazon describe-instance-attribute --instance-id "$instance" --attribute disableApiStop --query DisableApiStop.Value) || exit 1
+    # A failover asks for the status before it gives the order, so a failure of this question must not count.
+    said=$(amazon describe-instance-attribute --instance-id "$instance" --attribute disableApiStop --query DisableApiStop.Value) || true
     [[ $said != True ]] || fail "instance $instance has stop protection: take it away with modify-instance-attribute --no-disable-api-stop"
 }
 
