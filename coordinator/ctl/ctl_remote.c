@@ -118,6 +118,7 @@ static enum status call_servers(const struct ctl *ctl, struct http_call_request 
 {
     struct ctl_remote *r = ctl->remote;
     size_t first = r->current;
+    struct error refusal = ERROR_NONE; /* says more than a server that is away */
     enum status status = STATUS_UNREACHABLE;
 
     request->tls = r->tls;
@@ -138,9 +139,13 @@ static enum status call_servers(const struct ctl *ctl, struct http_call_request 
         /* A certificate that one side refuses may be that node's problem alone. An order is not repeated: the alert may have come after it. */
         if (status != STATUS_UNREACHABLE && !(status == STATUS_REFUSED && text_equal(request->method, "GET")))
             return status;
+        if (status == STATUS_REFUSED)
+            refusal = *err;
     }
     r->current = first;
-    return status;
+    if (refusal.status != STATUS_OK)
+        *err = refusal;
+    return err->status;
 }
 
 /* A node that is cut off still answers, from its old state. So this goes on to the first server that follows a leader; if none does, to the first that answers. */

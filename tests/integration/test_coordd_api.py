@@ -95,6 +95,9 @@ class Api(support.LabTest):
         _, out, err = self.ctl("bob", self.nodes, "status")
         self.assertIn(f"another authority signed it; asking {others[0].api}\n", err)
         self.assertIn(f"node {others[0].name} at", out)
+        others[0].kill()
+        _, out, err = self.ctl("bob", [odd, others[0]], "status", "--json")
+        self.assertIn("another authority signed it", out + err)
 
     def test_a_node_without_a_leader_is_passed_over_or_its_answer_marked(self):
         alone, *others = self.nodes
