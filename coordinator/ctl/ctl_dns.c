@@ -198,7 +198,6 @@ static void terraform_home(FILE *out, const struct pair *last)
                   "  type    = \"%s\"\n"
                   "  ttl     = %" PRId64 "\n"
                   "  records = [\"%s\"]\n"
-                  "\n  allow_overwrite = true # coordctl takeover may have made it\n"
                   "  lifecycle { ignore_changes = [ttl, records] } # coord changes them\n"
                   "}\n",
                   last->service, last->step, last->zone, last->next, last->type, last->ttl_s, last->now);
