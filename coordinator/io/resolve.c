@@ -257,8 +257,9 @@ static void on_question_closed(uv_handle_t *handle)
     struct resolve *q = handle->data;
 
     q->resolver->open_questions--;
-    q->resolver = NULL; /* it may be closed before c-ares has called back */
     q->done(q->ctx, q->err.status == STATUS_OK ? &q->result : NULL, error_or_null(&q->err));
+    /* Only now, since `done` may make c-ares call back, which would free q. The resolver may be closed before that call comes. */
+    q->resolver = NULL;
     question_free_if_idle(q);
 }
 

@@ -223,8 +223,18 @@ static void write_server(const char *path, const char *address)
     assert_true(fprintf(file, "nameserver %s\n", address) > 0 && fclose(file) == 0);
 }
 
+/* The question that has just timed out is still known to c-ares, which gives it up now. */
+static void on_resolved_ask_anew(void *ctx, const struct resolve_result *result, const struct error *err)
+{
+    on_resolved(NULL, result, err);
+    write_server("/etc/resolv.conf", "127.9.9.22");
+    resolve_begin(ctx, "127.0.0.1", WAIT_MS, on_resolved, NULL);
+}
+
 TEST(the_systems_new_name_servers_are_taken_over_while_the_old_one_is_silent)
 {
+    const struct sockaddr_in old = { .sin_family = AF_INET, .sin_port = htons(53), .sin_addr = { htonl(0x7f090901) } };
+    int silent = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     char path[] = "/tmp/coord-resolv-XXXXXX", now[1][ADDRESS_TEXT_MAX];
     struct resolver *r;
 
@@ -233,15 +243,16 @@ TEST(the_systems_new_name_servers_are_taken_over_while_the_old_one_is_silent)
     assert_int_equal(close(mkstemp(path)), 0);
     assert_true(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
                 mount(path, "/etc/resolv.conf", NULL, MS_BIND, NULL) == 0);
+    assert_int_equal(bind(silent, (const struct sockaddr *)&old, sizeof old), 0);
     write_server(path, "127.9.9.1");
     r = resolver_create(&loop, NULL, NULL);
     reset();
     resolve_begin(r, "app.example.test", WAIT_MS, on_resolved, NULL);
-    write_server(path, "127.9.9.22");
-    resolve_begin(r, "127.0.0.1", WAIT_MS, on_resolved, NULL);
+    resolve_begin(r, "db.example.test", 50, on_resolved_ask_anew, r);
+    run(3);
     assert_int_equal(resolver_servers(r, now, 1), 1);
-    run(2);
     close_resolver(r);
+    assert_int_equal(close(silent), 0);
     assert_true(umount("/etc/resolv.conf") == 0 && unlink(path) == 0);
     assert_says(now[0], "127.9.9.22");
 }
