@@ -260,13 +260,15 @@ static int wait_ms(const struct supervisor *s)
     return left_ms > 60000 ? 60000 : (int)left_ms;
 }
 
-static void on_signal(struct supervisor *s)
+/* True if one of them cancels the program. */
+static bool signals_take(const struct supervisor *s)
 {
     struct signalfd_siginfo info;
+    bool cancels = false;
 
     while (read(s->signal_fd, &info, sizeof info) == (ssize_t)sizeof info)
-        if (info.ssi_signo != SIGCHLD)
-            kill_begin(s, "canceled", -1, EXIT_CANCELED);
+        cancels = cancels || info.ssi_signo != SIGCHLD;
+    return cancels;
 }
 
 static void on_exec(struct supervisor *s)
@@ -303,10 +305,12 @@ static _Noreturn void supervise(struct supervisor *s)
         ASSERT(ready >= 0 || errno == EINTR);
         if (ready > 0 && fds[1].revents != 0)
             on_exec(s); /* before the exit: a failed exec is an exit with a reason */
+        /* Before the look at the program, or the SIGCHLD of an exit between the two would be lost. */
+        bool canceled = ready > 0 && fds[0].revents != 0 && signals_take(s);
         if (s->exec_fd < 0)
             exit_check(s);
-        if (ready > 0 && fds[0].revents != 0)
-            on_signal(s);
+        if (canceled)
+            kill_begin(s, "canceled", -1, EXIT_CANCELED);
         if (ready > 0 && fds[2].revents != 0)
             on_control(s);
         if (s->phase == PHASE_RUNNING && clock_now_us() >= s->deadline_us)
