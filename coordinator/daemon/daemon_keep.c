@@ -35,6 +35,6 @@ void daemon_keep(struct daemon *d)
     if (!node_acts(&d->node))
         return;
     kept_states_follow(&d->kept, d->node.state, clock_now_us());
-    if (d->config->tls_given && d->api != NULL) /* without a certificate nobody could check them */
+    if (d->config->tls_given && state_to_report(d) != NULL) /* without a certificate nobody could check them */
         kept_reports_follow(&d->reports, d->node.state, current, api_now_ms(d->api));
 }
