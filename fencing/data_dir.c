@@ -487,14 +487,28 @@ static enum status directory_written(int fd, const char *path, enum status statu
     return status;
 }
 
-static enum status seal(const struct directory *d, struct error *err)
+static bool is_empty(const struct directory *d)
+{
+    struct data_dir_state state = { .postmaster = 0 };
+    struct processes found;
+    struct error ignored = ERROR_NONE; /* the caller's next look tells it */
+
+    return inspect(d, &found, &state, &ignored) == STATUS_OK && state.life == DATA_DIR_EMPTY;
+}
+
+/* The file is looked for first: whoever has removed it by then stands in the directory. */
+static enum status seal(const struct directory *d, bool only_empty, bool *unsealed, struct error *err)
 {
     const struct timespec times[] = { { .tv_sec = SEAL_TIME }, { .tv_sec = SEAL_TIME } };
     int fd = directory_for_files(d, ".", err);
 
     if (fd < 0)
         return err->status;
-    return directory_written(fd, d->path, file_write(d, fd, SEAL_FILE, SEAL_TEXT, times, err), err);
+    if (faccessat(fd, SEAL_FILE, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
+        return directory_written(fd, d->path, STATUS_OK, err);
+    *unsealed = only_empty && !is_empty(d);
+    return directory_written(fd, d->path, *unsealed ? STATUS_OK : file_write(d, fd, SEAL_FILE, SEAL_TEXT, times, err),
+                             err);
 }
 
 static enum status reserve(const struct directory *d, uint32_t timeline, uint32_t next, struct error *err)
@@ -553,7 +567,8 @@ enum status data_dir_do(const char *path, const struct data_dir_order *order, st
     case DATA_DIR_UNLOCK:
         return unlock(&d, &found, state, err);
     case DATA_DIR_SEAL:
-        return seal(&d, err);
+    case DATA_DIR_SEAL_EMPTY:
+        return seal(&d, order->action == DATA_DIR_SEAL_EMPTY, &state->unsealed, err);
     case DATA_DIR_END:
         return end_in_order(&d, order->timeout_ms, &state->end, err);
     case DATA_DIR_RESERVE:

@@ -52,6 +52,7 @@ struct data_dir_state {
     /* PATH.rejoining exists: a rejoin is under way or was interrupted. Also set with an error, since a rejoin moves the directory away. */
     bool rejoining;
     bool boxed_in;                   /* no rejoin could make that directory; after every order */
+    bool unsealed;                   /* of DATA_DIR_SEAL_EMPTY */
     struct data_dir_end end;         /* of DATA_DIR_END */
     struct data_dir_volumes volumes; /* of DATA_DIR_VOLUMES */
 };
@@ -77,6 +78,9 @@ enum data_dir_action {
     /* Nobody can start the server read-write without lease_guard any more (fencing/lease_guard/seal.h). The seal is on the
      * disk when the call returns. */
     DATA_DIR_SEAL,
+    /* The same for a directory that was found empty. A server that has started since has lifted its seal, and would take a new one for the order to be a
+     * standby. Nothing is written then, and `state->unsealed` is set. If the seal was missing anyway, a start while it is written is not noticed. */
+    DATA_DIR_SEAL_EMPTY,
     /* What `pg_ctl stop -m fast` does, if a server runs: connected standbys receive its last record, too. Waits at most `timeout_ms` until
      * the server is gone. Fills `state->end` only. */
     DATA_DIR_END,

@@ -310,7 +310,7 @@ static void step_decide(struct local_fence *f)
                 f->request.data_dir);
             pause_begin(f);
         } else if (!f->sealed && !f->request.check_only) {
-            job_begin(f, SEALED, DATA_DIR_SEAL, 0); /* a server that starts before the seal may take writes */
+            job_begin(f, SEALED, DATA_DIR_SEAL_EMPTY, 0); /* a server that starts before the seal may take writes */
         } else {
             prove_all(f, 0);
         }
@@ -366,8 +366,8 @@ static void step_stop(struct local_fence *f)
         fence_end(f);
         return;
     }
-    f->sealed = f->phase == SEALED;
-    if (f->sealed || f->stop_ordered) {
+    f->sealed = f->phase == SEALED && !f->state.unsealed;
+    if (f->phase == SEALED || f->stop_ordered) {
         step_round(f);
         return;
     }

@@ -1,6 +1,7 @@
 /* local_fence on real servers: guarded and not, running, stopped, frozen, restarted, and with orphans that outlived their postmaster. */
 #include <errno.h>
 #include <libpq-fe.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -525,6 +526,37 @@ TEST(a_server_that_starts_before_the_seal_is_stopped_too)
     expect(&o, STATUS_OK);
     assert_false(accepts_a_write(&plain));
     pg_server_signal_wait(&plain, SIGKILL);
+}
+
+/* The fence's thread has done its job, and the loop does not know yet. */
+static void await_job(void)
+{
+    assert_int_equal(poll(&(struct pollfd){ .fd = uv_backend_fd(&loop), .events = POLLIN }, 1, PATIENCE_MS), 1);
+}
+
+/* The same stall. The server has lifted its seal, and waits for its pg_hba.conf, so it has not yet read whether it is a standby. Then it is killed. */
+TEST(a_primary_that_starts_before_the_seal_is_sealed_only_after_its_end)
+{
+    struct local_fence_request request = {
+        .data_dir = guarded.data_dir, .guard_socket = "", .epoch = 9, .timeout_ms = PATIENCE_MS
+    };
+    struct outcome o = { .ended = false };
+
+    shell("cd %s && mv pg_hba.conf hba && mkfifo -m 644 pg_hba.conf && test -e standby.signal", guarded.data_dir);
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    (void)local_fence_begin(&loop, &request, on_fenced, &o);
+    await_job();
+    pg_server_start(&guarded, false);
+    shell("timeout 60 sh -c 'until [ -S \"$(sed -n 5p $0/postmaster.pid)\"/.s.PGSQL.%d -a ! -e $0/standby.signal ]; "
+          "do sleep 0.02; done' %s 2>/dev/null",
+          guarded.port, guarded.data_dir);
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    await_job();
+    shell("test ! -e %s/standby.signal", guarded.data_dir);
+    pg_server_signal_wait(&guarded, SIGKILL);
+    loop_until(&loop, &o.ended);
+    expect(&o, STATUS_OK);
+    shell("cd %s && test -e standby.signal && mv hba pg_hba.conf", guarded.data_dir);
 }
 
 TEST(a_missing_directory_is_an_error)
