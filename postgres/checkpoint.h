@@ -6,5 +6,7 @@
 
 /* Fills `duration_us` only. */
 struct session *checkpoint_begin(struct session_request request);
+/* The same, but it fails first if pg_hba.conf would keep the server from starting again. */
+struct session *checkpoint_before_shutdown_begin(struct session_request request);
 
 #endif

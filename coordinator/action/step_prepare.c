@@ -56,7 +56,10 @@ static void begin_checkpoints(struct attempt *a)
     struct prepare_step *p = a->self;
 
     step_waits(a, "CHECKPOINT at %s", a->site_name);
-    p->checkpoint = checkpoint_begin(step_session(a, on_checkpoint));
+    if (a->local->rejoin[0] != '\0') /* only then does the fence shut the server down */
+        p->checkpoint = checkpoint_before_shutdown_begin(step_session(a, on_checkpoint));
+    else
+        p->checkpoint = checkpoint_begin(step_session(a, on_checkpoint));
 }
 
 static bool must_rejoin(const struct attempt *a)

@@ -61,6 +61,10 @@ def old_primary_goes_on(stage: Stage) -> None:
 @scenario(restarts=True, rejoins=True)
 def a_switchover_loses_nothing_and_the_old_primary_follows_without_a_rewind(stage: Stage) -> None:
     lab, node = stage.lab, stage.lab.node("site-c")
+    rules = lab.server("site-a").data_dir / "pg_hba.conf"
+    edit(rules, rules.read_text(encoding="utf-8"), rules.read_text(encoding="utf-8") + "hots all all all reject\n")
+    stage.expect("would not start again: correct line" in stage.ctl_refused("site-c", "switchover", "site-b"), "no shutdown that could not be undone")
+    edit(rules, "hots all all all reject\n", "")
     load = lab.server("site-a").start_load()
     said = node.ctl_text("switchover", "site-b", "-s", "app", "--reason", "a new kernel", timeout_s=2 * PATIENCE_S)
     lab.processes.end(load)

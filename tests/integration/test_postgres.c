@@ -549,6 +549,12 @@ TEST(a_checkpoint_brings_the_new_timeline_to_the_control_file)
     assert_string_equal(pg_server_sql(&standby, "SELECT timeline_id FROM pg_control_checkpoint()"), "2");
 }
 
+TEST(a_shutdown_is_prepared_also_without_the_right_to_look_at_pg_hba_conf)
+{
+    (void)pg_server_sql(&standby, "REVOKE EXECUTE ON FUNCTION pg_hba_file_rules() FROM coord_local");
+    assert_true(ends(checkpoint_before_shutdown_begin(at(&standby)), STATUS_OK).duration_us > 0);
+}
+
 TEST(a_dead_server_is_unreachable)
 {
     (void)ends(position_begin(with(primary.tcp_conninfo)), STATUS_UNREACHABLE);
