@@ -201,6 +201,9 @@ void state_go_on(struct state *s, uint64_t generation, uint64_t index)
     uint64_t steps = generation - s->generation;
 
     s->epoch_counter += steps * STOLEN_EPOCHS;
+    /* The generation before may have gone on from an older state, and so have taken more steps. */
+    if (s->epoch_counter < (generation - 1) * STOLEN_EPOCHS)
+        s->epoch_counter = s->epoch_counter % STOLEN_EPOCHS + (generation - 1) * STOLEN_EPOCHS;
     s->next_member_id += steps * STOLEN_IDS;
     s->applied_index = index;
 }

@@ -368,3 +368,14 @@ TEST_ON(a_kept_state_goes_on_above_all_that_was_given_since, struct core *k)
     assert_true(k->state.epoch_counter >= first->epoch_counter + 10000000 * (uint64_t)GENERATION_EPOCHS);
     assert_true(k->state.next_member_id > first->next_member_id);
 }
+
+TEST_ON(a_later_kept_state_goes_on_above_an_earlier_one_that_was_tried_first, struct core *k)
+{
+    struct state *earlier = &k->before;
+
+    *earlier = k->state;
+    k->state.generation = 3;
+    state_go_on(earlier, 4, 5000);
+    state_go_on(&k->state, 5, 6000);
+    assert_true(k->state.epoch_counter >= earlier->epoch_counter + 10000000 * (uint64_t)GENERATION_EPOCHS);
+}
