@@ -176,7 +176,8 @@ static void wait_for_proof(const struct state *s, const struct operation *op, st
         text_set(out->way_out, sizeof out->way_out, "coordctl abort %" PRIu64 " keeps its writes; to lose them, ",
                  op->id);
     else if (state_member_slot(s, svc->lease.holder) < 0)
-        text_set(out->way_out, sizeof out->way_out, "the node that could fence it is no member any more: ");
+        text_set(out->way_out, sizeof out->way_out,
+                 "its node is no member any more: coordctl abort %" PRIu64 " keeps it; else ", op->id);
     else if (service_may_write_unleased(svc))
         text_set(out->way_out, sizeof out->way_out,
                  "if the site is only cut off, reconnect it to keep its writes; else ");

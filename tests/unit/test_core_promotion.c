@@ -187,6 +187,20 @@ TEST_ON(a_standby_whose_node_was_removed_is_no_candidate_and_the_wait_says_so, s
     assert_says(wait.way_out, "coordctl abort");
 }
 
+/* The old primary may have been repaired, and coord does not give such a failover up by itself. */
+TEST_ON(a_wait_for_the_fence_of_a_removed_node_names_the_abort, struct core *k)
+{
+    struct plan_wait wait;
+
+    core_begin_failover(k);
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
+    core_app(k)->lease.holder = 99;
+    memset(&core_app(k)->proof, 0, sizeof core_app(k)->proof); /* as after a forced recovery */
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(wait.way_out, "no member any more: coordctl abort");
+    assert_says(wait.way_out, "--confirm app");
+}
+
 /* The standby's node was cut off from the primary, and has seen nothing of the last writes. */
 TEST_ON(what_the_renewals_have_told_counts_as_seen, struct core *k)
 {
