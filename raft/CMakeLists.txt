@@ -3,7 +3,7 @@ add_library(coord_libraft INTERFACE)
 target_link_libraries(coord_libraft INTERFACE PkgConfig::RAFT PkgConfig::UV)
 
 # Over any raft_io: no libuv in here, so that the simulator links exactly this.
-coord_room(coord_raft_core SOURCES append_cut.c entry.c former.c io_guard.c io_guard_peers.c lone_voter.c member_list.c recv_check.c rnode.c rnode_fsm.c rnode_members.c rnode_propose.c forward.c wire.c
+coord_room(coord_raft_core SOURCES append_cut.c entry.c former.c io_guard.c io_guard_elections.c io_guard_peers.c lone_voter.c member_list.c recv_check.c rnode.c rnode_fsm.c rnode_members.c rnode_propose.c forward.c wire.c
            LINKS coord_core coord_libraft)
 
 # The same on a libuv loop and a real disk: what coordd links.

@@ -4,6 +4,7 @@
  * same buffers twice), their callbacks are held back until close and answered with RAFT_CANCELED then, messages are dropped both ways. */
 #include "raft/io_guard.h"
 #include "raft/append_cut.h"
+#include "raft/io_guard_elections.h"
 #include "raft/io_guard_peers.h"
 #include "raft/lone_voter.h"
 #include "raft/recv_check.h"
@@ -127,29 +128,10 @@ static void at_rest(struct io_guard *g)
     if ((int)raft_state(g->config.raft) == RAFT_LEADER) {
         g->led_term = g->config.raft->current_term;
         g->led_by = g->config.raft->id;
+        io_guard_follow_handover(g);
     }
     if (g->config.after != NULL)
         g->config.after(g->config.ctx);
-}
-
-/* libraft neither adopts the term of a pre-vote nor tells its own term to a pre-vote of a lower one. If one node has the longer log and the
- * other the higher term, they refuse each other for ever. So the guard passes the term to libraft in a vote request that cannot be granted.
- * That disturbs nothing, because there is no leader. */
-static void learn_term(struct io_guard *g, const struct raft_message *m)
-{
-    raft_id leader = 0;
-    const char *address = NULL;
-    struct raft_message told = *m;
-    if (!m->request_vote.pre_vote || m->request_vote.term <= g->config.raft->current_term + 1)
-        return;
-    raft_leader(g->config.raft, &leader, &address);
-    if (leader != 0 || (int)raft_state(g->config.raft) == RAFT_LEADER)
-        return;
-    told.request_vote.pre_vote = false;
-    told.request_vote.term = m->request_vote.term - 1;
-    told.request_vote.last_log_index = 0;
-    told.request_vote.last_log_term = 0;
-    g->recv(&g->outer, &told);
 }
 
 static void on_recv(struct raft_io *inner, struct raft_message *m)
@@ -178,9 +160,7 @@ static void on_recv(struct raft_io *inner, struct raft_message *m)
         return;
     }
     mirror(g);
-    if (m->type == RAFT_REQUEST_VOTE)
-        learn_term(g, m);
-    else if (m->type == RAFT_TIMEOUT_NOW)
+    if (m->type == RAFT_TIMEOUT_NOW)
         g->handed_term = m->timeout_now.term + 1;
     else if (m->type == RAFT_APPEND_ENTRIES) {
         g->outdated = m->append_entries.term < g->config.raft->current_term;
@@ -191,7 +171,10 @@ static void on_recv(struct raft_io *inner, struct raft_message *m)
         }
         (void)append_cut(&m->append_entries);
     }
-    g->recv(&g->outer, m);
+    if (m->type == RAFT_REQUEST_VOTE)
+        io_guard_ask_vote(g, m);
+    else
+        g->recv(&g->outer, m);
     g->outdated = false;
     at_rest(g);
 }

@@ -25,7 +25,9 @@
  *     (UvBarrier loses the second barrier), and would store the new entries behind the old ones and acknowledge them;
  * 17. the vote requests of a node that is handed the lead may depose a leader in that one election. libraft keeps the permission for as long as the node is a
  *     candidate, so one that cannot win would end every later term;
- * 18. a snapshot that cannot be read for a peer is fatal: libraft would free two pointers that it has never set.
+ * 18. a snapshot that cannot be read for a peer is fatal: libraft would free two pointers that it has never set;
+ * 19. a node that has not yet heard of its own vote gives it to a candidate with a longer log. Otherwise the cluster could stay without a leader for ever;
+ * 20. the successor in a handover is told to stand again when it has the whole log.
  *
  * After `fatal` returned (it does so only in a simulator or a test) the guard is dead: nothing passes in either direction until close. */
 #ifndef COORD_RAFT_IO_GUARD_H
@@ -51,7 +53,7 @@ struct io_guard_receipt {
 
 struct io_guard_config {
     struct raft_io *inner; /* borrowed; its `data` is the guard's from now on */
-    struct raft *raft;     /* only read */
+    struct raft *raft;     /* only read, except for 19 and 20 */
     unsigned heartbeat_ms;
     unsigned election_ms;
 

@@ -247,6 +247,16 @@ BY_SEEDS = {
 
 # Holes of libraft that raft/ closes, opened again: found by test_raft_room.
 BY_RAFT_ROOM = {
+    'new_voter_does_not_vote': Mutant(
+        "libraft's own: a node that has missed its promotion to voter refuses every vote",
+        (
+            ('raft/io_guard_elections.c', 'seat->role = RAFT_VOTER;', ';'),
+        )),
+    'successor_told_too_early': Mutant(
+        "libraft's own: the successor is told to stand once, before it has the whole log",
+        (
+            ('raft/io_guard_elections.c', 'raft->leader_state.transferring = false;', ';'),
+        )),
     'snapshot_with_an_old_term': Mutant(
         "libraft's own: a snapshot is sent with the term of an older one",
         (
@@ -255,7 +265,7 @@ BY_RAFT_ROOM = {
     'terms_are_not_learned': Mutant(
         "libraft's own: a longer log behind a higher term is never elected",
         (
-            ('raft/io_guard.c', 'if (m->type == RAFT_REQUEST_VOTE) learn_term(g, m);', 'if (0) learn_term(g, m);'),
+            ('raft/io_guard_elections.c', 'learn_term(g, m);', ';'),
         )),
     'snapshots_meet': Mutant(
         "libraft's own: a snapshot is installed while another one is being written",

@@ -1,5 +1,7 @@
 /* The raft room (rnode with its guard) on raft_io_mem: the schedule that costs an older libraft a committed entry, chaos with snapshots
  * that are installed all the time, and a disk that fails. */
+#include "base/text.h"
+#include "raft/rnode_members.h"
 #include "tests/sim/chaos.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/member_chaos.h"
@@ -165,6 +167,72 @@ TEST(nothing_acknowledged_is_lost_while_members_come_and_go)
     assert_true(counts.promoted > MEMBER_SEEDS / 10 && counts.demoted > MEMBER_SEEDS / 2);
     assert_true(counts.handed_over > MEMBER_SEEDS / 2 && counts.leaders_removed > MEMBER_SEEDS / 4);
     assert_true(counts.steps > counts.added);
+}
+
+/* Node 3 joins while a voter is dead. Returns when the leader has begun to give it its vote. */
+static void add_a_voter(struct cluster *c, unsigned leader, unsigned dead)
+{
+    static struct state wanted;
+    struct membership_step step = { MEMBERSHIP_SETTLED, 0 };
+    struct error err;
+
+    cluster_crash(c, dead);
+    cluster_join(c, 3, 4);
+    cluster_start(c, 3);
+    state_init(&wanted);
+    wanted.cluster_id = 1;
+    for (unsigned i = 0; i < 4; i++) {
+        wanted.members[i] = (struct member){ .id = cluster_id_of(c, i), .voter = true, .heard = i != dead };
+        text_set(wanted.members[i].address, sizeof wanted.members[i].address, "%s", c->peers.list[i].address);
+    }
+    for (unsigned turn = 0; step.act != MEMBERSHIP_VOTER; turn++) {
+        assert_true(turn < 20);
+        sim_run(c->sim, SIM_US_PER_S);
+        (void)rnode_members_follow(cluster_rnode(c, leader), &wanted, cluster_id_of(c, leader), &step, &err);
+    }
+}
+
+TEST(a_new_voter_that_has_missed_its_promotion_still_elects_a_leader)
+{
+    struct cluster_options options = guarded;
+
+    options.first_count = 3;
+    options.node_count = 4;
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        struct cluster *c = begin(seed, &options);
+        unsigned leader = cluster_run_until_leader(c, 10 * SIM_US_PER_S), dead = (leader + 1) % 3;
+
+        add_a_voter(c, leader, dead);
+        if (seed % 2 == 0)
+            cluster_crash(c, 3);
+        else
+            isolate(c, 3, true); /* it still believes in its leader then */
+        sim_run(c->sim, 3 * SIM_US_PER_S);
+        assert_int_equal(cluster_leader(c), 4);
+        if (seed % 2 == 0)
+            cluster_start(c, 3);
+        else
+            isolate(c, 3, false);
+        assert_true(cluster_run_until_leader(c, 10 * SIM_US_PER_S) < 4);
+        end(c);
+    }
+}
+
+TEST(a_successor_with_a_slow_disk_takes_the_lead_at_the_first_try)
+{
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        struct cluster *c = begin(seed, &guarded);
+        unsigned leader = cluster_run_until_leader(c, 10 * SIM_US_PER_S), next = (leader + 1) % 3;
+
+        sim_run(c->sim, SIM_US_PER_S);
+        cluster_disk(c, next)->latency_min_us = cluster_disk(c, next)->latency_max_us = 40 * SIM_US_PER_MS;
+        cluster_propose(c, leader);
+        sim_run(c->sim, 20 * SIM_US_PER_MS);
+        cluster_propose(c, leader);
+        assert_int_equal(rnode_transfer(cluster_rnode(c, leader), cluster_id_of(c, next), NULL), STATUS_OK);
+        assert_true(cluster_run_until_leads(c, next, 2 * SIM_US_PER_S));
+        end(c);
+    }
 }
 
 TEST(a_node_whose_log_write_fails_stops_and_the_others_go_on)

@@ -1,0 +1,68 @@
+#include "raft/io_guard_elections.h"
+
+#include "raft/recv_check.h"
+
+/* libraft neither adopts the term of a pre-vote nor tells its own term to a pre-vote of a lower one. If one node has the longer log and the
+ * other the higher term, they refuse each other for ever. So the guard passes the term to libraft in a vote request that cannot be granted.
+ * That disturbs nothing, because there is no leader. */
+static void learn_term(struct io_guard *g, const struct raft_message *m)
+{
+    raft_id leader = 0;
+    const char *address = NULL;
+    struct raft_message told = *m;
+    if (!m->request_vote.pre_vote || m->request_vote.term <= g->config.raft->current_term + 1)
+        return;
+    raft_leader(g->config.raft, &leader, &address);
+    if (leader != 0 || (int)raft_state(g->config.raft) == RAFT_LEADER)
+        return;
+    told.request_vote.pre_vote = false;
+    told.request_vote.term = m->request_vote.term - 1;
+    told.request_vote.last_log_index = 0;
+    told.request_vote.last_log_term = 0;
+    g->recv(&g->outer, &told);
+}
+
+/* NULL: this node has a vote in its own member list, or is not in it. */
+static struct raft_server *seat_without_vote(const struct raft *raft)
+{
+    for (unsigned i = 0; i < raft->configuration.n; i++)
+        if (raft->configuration.servers[i].id == raft->id && raft->configuration.servers[i].role != RAFT_VOTER)
+            return &raft->configuration.servers[i];
+    return NULL;
+}
+
+static bool is_ahead(const struct raft *raft, const struct raft_request_vote *asks)
+{
+    raft_index last = recv_last_index(raft);
+    raft_term term = recv_term_at(raft, last);
+    return asks->last_log_term > term || (asks->last_log_term == term && asks->last_log_index > last);
+}
+
+/* A new voter counts from the moment when the leader appends the change. If it misses that entry while another voter is dead, only a leader could send the entry,
+ * and none is elected without its vote. In Raft a node votes whatever its own list says (the thesis, 4.1): a candidate counts only the voters of its list.
+ * libraft refuses, also because a node without a vote never forgets its last leader. A vote request changes no list, so `seat` stays valid. */
+void io_guard_ask_vote(struct io_guard *g, struct raft_message *m)
+{
+    struct raft_server *seat = is_ahead(g->config.raft, &m->request_vote) ? seat_without_vote(g->config.raft) : NULL;
+    int role = seat != NULL ? seat->role : RAFT_VOTER;
+
+    learn_term(g, m);
+    if (seat != NULL) {
+        seat->role = RAFT_VOTER;
+        m->request_vote.disrupt_leader = true;
+    }
+    g->recv(&g->outer, m);
+    if (seat != NULL)
+        seat->role = role;
+}
+
+/* libraft tells its successor to stand at that node's first acknowledgement, and only once. A successor that still writes later entries ignores it. */
+void io_guard_follow_handover(struct io_guard *g)
+{
+    struct raft *raft = g->config.raft;
+    raft_index has = 0;
+
+    if (raft->leader_state.transferring && raft_match_index(raft, raft->leader_state.transferee, &has) == 0 &&
+        has < recv_last_index(raft))
+        raft->leader_state.transferring = false;
+}

@@ -1,0 +1,12 @@
+/* The part of the guard that keeps elections from failing where Raft would let them succeed: items 9, 19 and 20 of raft/io_guard.h. */
+#ifndef COORD_RAFT_IO_GUARD_ELECTIONS_H
+#define COORD_RAFT_IO_GUARD_ELECTIONS_H
+
+#include "raft/io_guard.h"
+
+/* Gives a vote request to libraft. */
+void io_guard_ask_vote(struct io_guard *g, struct raft_message *m);
+/* Call at a leader, with libraft at rest. */
+void io_guard_follow_handover(struct io_guard *g);
+
+#endif
