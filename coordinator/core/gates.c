@@ -20,6 +20,8 @@ ENUM_WORDS(gate_word, enum gate, GATE_LIST, "no_gate");
 #define PARALLEL_PATIENCE_MS 60000
 /* After an abort the next failover waits this long, so that the operator has time to pause the service or to repair it. */
 #define ABORT_PAUSE_MS 60000
+/* A failover that follows an abort within this time holds up no other service. Three that keep failing would otherwise take turns for ever. */
+#define REPEAT_MS 600000
 /* The least hold_down when only the primary's coordinator is silent: a restart or upgrade of coordd takes less. */
 #define COORDD_STARTS_MS 15000
 
@@ -31,6 +33,9 @@ static bool moves(const struct service *svc, int64_t now_ms)
     const struct step_run *canary = operation_run(op, STEP_CANARY, SITE_NONE);
 
     if ((op->state != OPERATION_RUNNING && op->state != OPERATION_PROMOTED) || op->kind == OPERATION_TAKEOVER)
+        return false;
+    if (op->from < SITES_MAX && svc->views[op->from].aborted_ms != 0 &&
+        op->started_ms - svc->views[op->from].aborted_ms < REPEAT_MS)
         return false;
     return outage_question(svc) == 0 && now_ms - op->started_ms < PARALLEL_PATIENCE_MS &&
            (canary == NULL || !run_ended(canary));

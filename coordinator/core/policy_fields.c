@@ -248,7 +248,8 @@ static const struct field service_fields[] = {
         service_config, tier, "tier", INT, .min = 1, .max = 9, .fallback = "1",
         .help =
             "1 is the most critical. A failover waits while a service of the same or a lower number is being moved, up "
-            "to a minute for each. It does not wait for one that is not due yet, so this is no order of dependencies."),
+            "to a minute for each. It does not wait for one that is tried again after an abort. Nor for one that is "
+            "not due yet, so this is no order of dependencies."),
     FIELD(service_config, primary, "primary", SITE, .required = true, .shape = &shape_name, .example = "site-a",
           .help = "The site that is granted the first lease. After that the cluster tracks the primary itself, and "
                   "this key only says where `coordctl failback` goes."),

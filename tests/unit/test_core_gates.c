@@ -453,13 +453,16 @@ TEST_ON(one_service_is_moved_at_a_time, struct core *k)
     }
 }
 
-TEST_ON(a_less_critical_service_holds_up_no_other, struct core *k)
+TEST_ON(a_less_critical_service_holds_up_no_other_nor_does_a_second_try, struct core *k)
 {
     core_lose_a(k);
     (void)other(k, OPERATION_RUNNING);
     k->state.services[1].config.tier = core_app(k)->config.tier;
     assert_int_equal(automatic(k, B), BIT(GATE_PARALLEL));
     k->state.services[1].config.tier++;
+    assert_int_equal(automatic(k, B), 0);
+    k->state.services[1].config.tier--;
+    k->state.services[1].views[A].aborted_ms = k->now_ms - 60000;
     assert_int_equal(automatic(k, B), 0);
 }
 
