@@ -164,7 +164,9 @@ static void hand_on(struct node *n, node_id from, const struct promise_ask *ask)
         n->hands_on_until_us = node_now_us(n) + lasts_ms * 1000;
     command_clear(&c, COMMAND_RENEW);
     c.renew = ask->renew;
-    node_submit(n, &c, ask->renew.ttl_ms, on_handed_on, r);
+    /* A holder's renewals come in one burst and in one order, so the same services would find no room each time. */
+    node_submit_when_room(n, &c, ask->renew.ttl_ms, n->state->services[ask->renew.service].config.timing.renew_ms,
+                          on_handed_on, r);
 }
 
 /* One line per change of the answer, and one now and then. */

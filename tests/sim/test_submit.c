@@ -36,3 +36,30 @@ TEST(an_operators_command_and_a_renewal_wait_for_room_and_an_opinion_does_not)
     assert_int_equal(renewal, STATUS_OK);
     end(w);
 }
+
+TEST(a_renewal_that_is_handed_on_waits_for_room)
+{
+    struct world_options options = world_options_default();
+    struct world *w = boot(create_with(1, &options));
+    struct node *n = &w->nodes[1]->node;
+    const struct lease *lease = &n->state->services[0].lease;
+    const struct promise_ask ask = { .config_version = n->state->config_version,
+                                     .renew = { 0, lease->epoch, lease->holder, lease->ttl_ms, lease->enforcement } };
+    uint8_t bytes[512];
+    size_t length;
+
+    command_clear(w->scratch, COMMAND_SERVICE_SET);
+    w->scratch->service_set.change = SERVICE_ARM;
+    arena_enter(&w->nodes[1]->arena);
+    for (unsigned i = 0; i < FORWARD_OUTSTANDING_MAX; i++)
+        node_submit_unheeded(n, w->scratch, 1000, NULL);
+    node_submit_waiting(n);
+    assert_null(n->waiting);
+    assert_int_equal(promise_ask_encode(&ask, bytes, sizeof bytes, &length), STATUS_OK);
+    node_promise_receive(n, lease->holder, MESSAGE_PROMISE_ASK, bytes, length);
+    node_submit_waiting(n);
+    assert_non_null(n->waiting);
+    world_run(w, 3 * SIM_US_PER_S);
+    assert_null(n->waiting);
+    end(w);
+}
