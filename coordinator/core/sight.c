@@ -219,8 +219,10 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
     enum look look = begun->look;
     bool ok = result->outcome == PROBE_OK;
 
-    if (look == LOOK_READ_PERSISTENT)
+    if (look == LOOK_READ_PERSISTENT) {
         s->read = ok && !s->another;
+        s->put_off = result->put_off;
+    }
     if (result->put_off) {
         end_old_failure(s, look, result, &svc->lease);
         return false;

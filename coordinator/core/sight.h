@@ -79,6 +79,7 @@ struct sight {
     bool another;          /* the server holds another database than the service's */
     bool read;             /* the last read has succeeded; otherwise the role is that of an earlier one */
     bool unread;           /* it was tried, and has not succeeded */
+    bool put_off;          /* it has waited for its turn to log in, at a server that was there */
     uint64_t received_lsn; /* a standby's, as last seen; 0: none */
     uint64_t replayed_lsn; /* likewise */
     uint64_t streamed_lsn; /* likewise */

@@ -42,12 +42,12 @@ enum node_message {
 
 struct node_look { /* what this node's probes say of one site of a service */
     struct opinion opinion;
-    bool measured;           /* the lag was measured in this life of the process */
-    bool read, unread;       /* as in struct sight */
-    uint64_t replayed_lsn;   /* likewise */
-    uint64_t streamed_lsn;   /* likewise */
-    int64_t unnoticed_us;    /* sight_unnoticed_us() */
-    uint64_t config_version; /* the configuration that the probes used */
+    bool measured;              /* the lag was measured in this life of the process */
+    bool read, unread, put_off; /* as in struct sight */
+    uint64_t replayed_lsn;      /* likewise */
+    uint64_t streamed_lsn;      /* likewise */
+    int64_t unnoticed_us;       /* sight_unnoticed_us() */
+    uint64_t config_version;    /* the configuration that the probes used */
 };
 
 /* The search for broken glass at this host's servers, before the node acts. */

@@ -22,6 +22,7 @@ struct node_look node_look_of(const struct node *n, const struct sight *sight, u
                                .measured = observer_measured(&sight->observer),
                                .read = sight->read,
                                .unread = sight->unread,
+                               .put_off = sight->put_off,
                                .replayed_lsn = sight->replayed_lsn,
                                .streamed_lsn = sight->streamed_lsn,
                                .unnoticed_us = sight_unnoticed_us(sight, node_now_us(n)),

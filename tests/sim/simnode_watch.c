@@ -23,7 +23,7 @@ struct look_reply {
     struct look_request request;
     struct postgres_view view;
     enum probe_outcome read, canary;
-    bool application;
+    bool application, put_off;
 };
 
 struct look_timeout {
@@ -89,6 +89,12 @@ static void look_ended(struct watch *watch, struct look_slot *slot, const struct
     arena_enter(&n->arena);
     reply = reply != NULL ? reply : &failure;
     follow_primary(n, watch->service, svc->primary);
+    if (reply->put_off) {
+        slot->begun.look = LOOK_READ_PERSISTENT;
+        (void)sight_take(&watch->sight, svc, &slot->begun,
+                         &(struct probe_result){ .outcome = PROBE_NEUTRAL, .put_off = true }, simnode_wall_ms(n));
+        return;
+    }
     if (read == PROBE_OK)
         node_saw_server(&n->node, watch->service, watch->sight.site, reply->view.instance);
     take(watch, slot->begun, LOOK_READ_FRESH, read, &reply->view);
@@ -138,6 +144,7 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
     (void)from;
     ASSERT(size_bytes == sizeof(struct look_request));
     reply.application = s->application;
+    reply.put_off = s->logins_wait;
     reply.canary = PROBE_NEUTRAL;
     reply.read = s->refuses_probes ? PROBE_NEUTRAL : PROBE_OK;
     if (reply.request.canary && !s->refuses_probes && server_write(s)) {
