@@ -34,11 +34,16 @@ static bool moves(const struct service *svc, int64_t now_ms)
 
     if ((op->state != OPERATION_RUNNING && op->state != OPERATION_PROMOTED) || op->kind == OPERATION_TAKEOVER)
         return false;
-    if (op->from < SITES_MAX && svc->views[op->from].aborted_ms != 0 &&
-        op->started_ms - svc->views[op->from].aborted_ms < REPEAT_MS)
-        return false;
     return outage_question(svc) == 0 && now_ms - op->started_ms < PARALLEL_PATIENCE_MS &&
            (canary == NULL || !run_ended(canary));
+}
+
+static bool repeats(const struct service *svc)
+{
+    const struct operation *op = &svc->operation;
+    int64_t aborted_ms = op->kind == OPERATION_FAILOVER && op->from < SITES_MAX ? svc->views[op->from].aborted_ms : 0;
+
+    return aborted_ms != 0 && op->started_ms - aborted_ms < REPEAT_MS;
 }
 
 static bool awaits_machine(const struct operation *op)
@@ -62,7 +67,7 @@ static unsigned moving(const struct state *s, service_id but, int64_t now_ms)
     for (unsigned i = 0; i < s->service_end; i++) {
         const struct operation *op = &s->services[i].operation;
 
-        count += i != but && s->services[i].present && moves(&s->services[i], now_ms) &&
+        count += i != but && s->services[i].present && moves(&s->services[i], now_ms) && !repeats(&s->services[i]) &&
                  s->services[i].config.tier <= s->services[but].config.tier && !(awaits_machine(op) && stuck[op->from]);
     }
     return count;
