@@ -221,7 +221,8 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
 
     if (look == LOOK_READ_PERSISTENT) {
         s->read = ok && !s->another;
-        s->put_off = result->put_off;
+        s->met = s->met || (view->reached && !result->put_off);
+        s->put_off = result->put_off && !s->met;
     }
     if (result->put_off) {
         end_old_failure(s, look, result, &svc->lease);

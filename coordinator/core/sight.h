@@ -5,7 +5,8 @@
 
 #include "core/state.h"
 
-#define PROBE_DETAIL_MAX 240 /* an HTTP error names its cause only after the URL and the address */
+#define PROBE_DETAIL_MAX 240  /* an HTTP error names its cause only after the URL and the address */
+#define SIGHT_RESOLVE_MS 2000 /* for the address of a server's name; then the last known one is used */
 
 enum probe_outcome {
     PROBE_OK,     /* the target gave a healthy answer */
@@ -79,7 +80,8 @@ struct sight {
     bool another;          /* the server holds another database than the service's */
     bool read;             /* the last read has succeeded; otherwise the role is that of an earlier one */
     bool unread;           /* it was tried, and has not succeeded */
-    bool put_off;          /* it has waited for its turn to log in, at a server that was there */
+    bool met;              /* a read has reached the server, and has had its turn to log in */
+    bool put_off;          /* none has yet, and the last one only waits for that turn */
     uint64_t received_lsn; /* a standby's, as last seen; 0: none */
     uint64_t replayed_lsn; /* likewise */
     uint64_t streamed_lsn; /* likewise */

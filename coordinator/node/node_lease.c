@@ -79,17 +79,18 @@ bool node_finds_stand_in(const struct node *n, service_id service)
     return rival_stand_in(svc) != SITE_NONE;
 }
 
-/* A probe finds its address in one turn, and reads in the next. A site that does not answer is waited for no longer than that. One that is there
- * is waited for until this node has had time to log in, which takes minutes with many services. */
+/* A probe finds its address in one turn, and reads in the next. A site that does not answer is waited for no longer than that, or than a silent resolver holds its
+ * first probe up. One that is there is waited for until this node has had time to log in. */
 static bool awaits_first_read(const struct node *n, service_id service, site_id site, int64_t now_us)
 {
     const struct timing *t = &n->state->services[service].config.timing;
+    int64_t over_us = now_us - n->acts_since_us - (2 * (int64_t)t->probe_interval_ms + t->probe_timeout_ms) * 1000;
     struct node_look look;
 
     if (n->services[service].found[site].role != ROLE_UNKNOWN)
         return false;
-    return now_us - n->acts_since_us < (2 * (int64_t)t->probe_interval_ms + t->probe_timeout_ms) * 1000 ||
-           (n->ports.look(n->ports.ctx, service, site, &look) && look.put_off && !look.unread);
+    return over_us < 0 || (n->ports.look(n->ports.ctx, service, site, &look) &&
+                           (look.put_off || (!look.unread && over_us < SIGHT_RESOLVE_MS * INT64_C(1000))));
 }
 
 static bool awaits_first_reads(const struct node *n, service_id service, int64_t now_us)

@@ -145,7 +145,7 @@ struct place_trial *place_try(const struct prober_config *config, const struct s
     t->leads = leads;
     t->done = done;
     t->ctx = ctx;
-    t->resolving = resolve_begin(config->resolver, t->place.host, PLACE_RESOLVE_TIMEOUT_MS, on_resolved, t);
+    t->resolving = resolve_begin(config->resolver, t->place.host, SIGHT_RESOLVE_MS, on_resolved, t);
     return t;
 }
 

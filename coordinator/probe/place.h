@@ -4,8 +4,6 @@
 
 #include "probe/prober.h"
 
-#define PLACE_RESOLVE_TIMEOUT_MS 2000
-
 /* The conninfo (PG_CONNINFO_MAX bytes) for the server at that numeric address. It may hold a password. */
 enum status place_login(const struct prober_config *config, const struct site_config *place, const char *address,
                         char *out, struct error *err);

@@ -69,6 +69,7 @@ struct probe_postgres {
     epoch_t epoch;
     char *conninfo;
     struct login_pace *pace;
+    const bool *met;
     int64_t put_off_us;        /* no connection is opened before this time */
     struct line *persistent;   /* NULL for fresh looks */
     struct line *lines;        /* all that are open */
@@ -84,7 +85,7 @@ static bool may_log_in(void *ctx)
 {
     struct probe_postgres *p = ((struct line *)ctx)->probe;
 
-    p->put_off_us = p->pace != NULL ? login_pace_ask(p->pace, clock_now_us()) : 0;
+    p->put_off_us = p->pace != NULL ? login_pace_ask(p->pace, clock_now_us(), p->met != NULL && !*p->met) : 0;
     return p->put_off_us == 0;
 }
 
@@ -507,6 +508,7 @@ struct probe *probe_postgres_create(uv_loop_t *loop, const struct probe_postgres
     p->node = config->node;
     p->as_client = config->as_client;
     p->pace = config->pace;
+    p->met = config->met;
     p->conninfo = strdup(config->conninfo);
     ASSERT(p->conninfo != NULL);
     if (p->kind != POSTGRES_FRESH)

@@ -27,6 +27,7 @@ struct probe_postgres_config {
     /* The canary commits as the server is set up, not with synchronous_commit = local, so a silent standby shows too. */
     bool as_client;
     struct login_pace *pace; /* borrowed until the probe is closed; NULL: no login waits */
+    const bool *met;         /* borrowed likewise; while it is false, the login is urgent. NULL: it never is */
 };
 
 /* `config` is copied. */

@@ -341,6 +341,8 @@ static struct probe *probe_create(const struct target *t, enum look look)
     if (look == LOOK_HTTP)
         return t->place.health_url[0] != '\0' ? probe_http_create(config->http, t->place.health_url) : NULL;
     postgres.look = look == LOOK_CANARY ? POSTGRES_CANARY : look == LOOK_READ_FRESH ? POSTGRES_FRESH : POSTGRES_READ;
+    if (look == LOOK_READ_PERSISTENT && t->sight.site != state_of(t)->services[t->service].primary)
+        postgres.met = &t->sight.met; /* a lease may wait for the first read (node/node_lease.c) */
     return probe_postgres_create(config->loop, &postgres);
 }
 
@@ -409,8 +411,8 @@ static void locate_begin(struct target *t)
         return;
     t->located_us = now_us;
     t->handles_open++;
-    t->resolving = resolve_remembered_begin(t->owner.config->resolver, t->place.host, t->place.port,
-                                            PLACE_RESOLVE_TIMEOUT_MS, on_resolved, t);
+    t->resolving = resolve_remembered_begin(t->owner.config->resolver, t->place.host, t->place.port, SIGHT_RESOLVE_MS,
+                                            on_resolved, t);
 }
 
 static bool fresh_due(const struct target *t, const struct service *svc)

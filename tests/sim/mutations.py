@@ -448,7 +448,7 @@ BY_STAND_IN = {
     'first_reads_awaited_for_ever': Mutant(
         'a dead standby keeps a returning primary closed',
         (
-            ('coordinator/node/node_lease.c', 'now_us - n->acts_since_us <', '0 <'),
+            ('coordinator/node/node_lease.c', 'return over_us < 0 ||', 'return true ||'),
         )),
     'absence_by_the_log_alone': Mutant(
         'a node that was cut off does not count that time on its own clock',

@@ -56,6 +56,7 @@ struct server {
     bool replaying;         /* a primary that has just started: it is in recovery, too, and ends that by itself */
     struct wal promoted_at; /* where this life has left recovery by a promotion; zeros: it has not */
     bool lagging;           /* hears how far the primary is, and receives nothing of it */
+    bool unresolved;        /* the nodes wait for the address of its name */
     bool logins_wait;       /* the nodes have no time to log in here (probe/login_pace) */
     bool firewalled;        /* serves its own host only; the node beside it is still reached */
     bool refuses_probes;    /* their login; the clients get in */

@@ -242,7 +242,7 @@ static void on_look_due(void *ctx)
     arena_enter(&n->arena);
     if (svc == NULL) /* a site that is added again gets new probes */
         sight_init(&watch->sight, watch->sight.shared, watch->sight.site);
-    else if (!n->fatal)
+    else if (!n->fatal && !world_service_at(n->world, watch->service)->servers[watch->sight.site].unresolved)
         look_begin(watch, svc);
     sim_after(n->world->sim, sim_clock_span_us(&n->clock, interval_us), &n->process, on_look_due, NULL, watch);
 }

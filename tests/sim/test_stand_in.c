@@ -244,15 +244,34 @@ TEST(a_primary_that_reboots_waits_for_a_slow_first_read)
         promote_under_glass(w);
         simnode_crash(w->nodes[1]);
         bool busy = seed % 4 < 2; /* the server is there, and the node has many others to log in at */
-        service(w)->servers[1].firewalled = !busy;
+        service(w)->servers[1].firewalled = true;
         service(w)->servers[1].logins_wait = busy;
         site_start(w, 0);
+        if (busy) {
+            world_run(w, FIRST_READS_US); /* the network comes back after the first reads have failed */
+            service(w)->servers[1].firewalled = false;
+        }
         site_start(w, 2);
         EXPECT(w, world_run_until(w, acts, AWAY_US) &&
                       stays_closed(w, busy ? 10 * FIRST_READS_US : FIRST_READS_US * 2 / 3));
         service(w)->servers[1].firewalled = service(w)->servers[1].logins_wait = false;
         choose_and_end(w, seed % 2);
     }
+}
+
+TEST(a_primary_that_reboots_waits_for_a_silent_resolver)
+{
+    struct world *w = begin(1, 2, 3);
+
+    site_kill(w, 0);
+    promote_under_glass(w);
+    simnode_crash(w->nodes[1]);
+    service(w)->servers[1].unresolved = true;
+    site_start(w, 0);
+    site_start(w, 2);
+    EXPECT(w, world_run_until(w, acts, AWAY_US) && stays_closed(w, FIRST_READS_US + SIM_US_PER_S));
+    service(w)->servers[1].unresolved = false;
+    choose_and_end(w, 0);
 }
 
 /* No log is restored here. The standby is made to look as it would after `lost_epochs` grants that the log lacks. */

@@ -180,12 +180,35 @@ TEST(of_a_thousand_logins_a_few_are_made_at_once_and_the_others_get_turns)
     struct login_pace pace = { 0 };
 
     for (int i = 0; i < LOGINS_AT_ONCE; i++)
-        assert_int_equal(login_pace_ask(&pace, SECOND_US), 0);
+        assert_int_equal(login_pace_ask(&pace, SECOND_US, false), 0);
     for (int i = 1; i <= 1000; i++)
-        assert_int_equal(login_pace_ask(&pace, SECOND_US) - SECOND_US,
+        assert_int_equal(login_pace_ask(&pace, SECOND_US, false) - SECOND_US,
                          i <= 151 ? i * LOGIN_SPACING_US : LOGIN_WAIT_MAX_US);
     for (int i = 1; i <= 1000; i++)
-        assert_int_equal(login_pace_ask(&pace, SECOND_US + i * LOGIN_SPACING_US), 0);
+        assert_int_equal(login_pace_ask(&pace, SECOND_US + i * LOGIN_SPACING_US, false), 0);
+}
+
+/* 250 services after a start: each has a standby to read and five other logins to make, and each probe has its turn once a second. */
+TEST(the_urgent_logins_are_made_before_the_others)
+{
+    enum { URGENT = 250, ALL = 6 * URGENT };
+    static int64_t due_us[ALL];
+    struct login_pace pace = { 0 };
+    int64_t last_us[2] = { 0, 0 };
+
+    for (int64_t turn = 0; turn < 120 * ALL; turn++) {
+        int64_t now_us = SECOND_US + turn * SECOND_US / ALL, *due = &due_us[turn % ALL];
+        bool urgent = turn % 6 == 0;
+
+        if (*due <= now_us && (*due = login_pace_ask(&pace, now_us, urgent)) == 0) {
+            *due = INT64_MAX;
+            last_us[urgent] = now_us;
+        }
+    }
+    for (unsigned i = 0; i < ALL; i++)
+        assert_int_equal(due_us[i], INT64_MAX);
+    assert_in_range(last_us[true] / SECOND_US, 8, 15);
+    assert_in_range(last_us[false] / SECOND_US, 49, 120);
 }
 
 /* In a minute in which there is always one more to make. */
@@ -195,7 +218,7 @@ static int logins_that_cost(int64_t busy_us)
     int count = -LOGINS_AT_ONCE;
 
     for (int64_t now_us = SECOND_US; now_us < 61 * SECOND_US; now_us += 1000)
-        if (login_pace_ask(&pace, now_us) == 0) {
+        if (login_pace_ask(&pace, now_us, false) == 0) {
             login_pace_spent(&pace, busy_us);
             count++;
         }
