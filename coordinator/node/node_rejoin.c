@@ -25,6 +25,19 @@ static bool receives(const struct node *n, service_id service)
     return n->state->services[service].views[node_site(n)].unreceived_ms == 0;
 }
 
+/* The log also counts the time in which this node was away, while its server may have streamed all along. */
+static enum rejoin_scope scope_of(const struct node *n, service_id service)
+{
+    enum rejoin_scope scope = rejoin_scope(n->state, service, node_site(n), n->services[service].rejoin_order_ms);
+    struct node_look look;
+
+    if (scope != REJOIN_STUCK || n->state->services[service].views[node_site(n)].left_behind)
+        return scope;
+    if (!n->ports.look(n->ports.ctx, service, node_site(n), &look))
+        return REJOIN_OLD_PRIMARY;
+    return (look.read ? !look.opinion.streaming : look.unread && !look.put_off) ? REJOIN_STUCK : REJOIN_OLD_PRIMARY;
+}
+
 /* The objection may pass, as an election does, so a person's order stays open for as long as the log has it. */
 static void put_off(struct node_service *own)
 {
@@ -69,7 +82,7 @@ void node_rejoin_tick(struct node *n, service_id service)
             rejoin_announced(n->state, service, node_site(n),
                              n->config.self)) /* left from the last try, and too old to count */
             return;
-        scope = looks_well ? REJOIN_UNFINISHED : rejoin_scope(n->state, service, node_site(n), own->rejoin_order_ms);
+        scope = looks_well ? REJOIN_UNFINISHED : scope_of(n, service);
         if (scope != REJOIN_ORDERED && node_now_us(n) < own->rejoin_us)
             return;
         own->rejoin_order_ms = svc->views[node_site(n)].rejoin_until_ms;

@@ -206,3 +206,27 @@ TEST(a_node_that_returns_tells_of_broken_glass_before_it_is_heard)
         lose_primary_after(w, 0, false);
     }
 }
+
+static bool standby_is_rejoined(struct world *w)
+{
+    return w->nodes[1]->node.services[0].rejoin >= REJOIN_ANNOUNCED;
+}
+
+/* The log counts the node's absence as time without WAL. A rejoin would end "in sync". */
+TEST(a_standby_that_streamed_while_its_node_was_away_is_not_rejoined)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed);
+
+        simnode_crash(w->nodes[1]);
+        world_run(w, 70 * SIM_US_PER_S);
+        service(w)->servers[1].logins_wait = true;
+        simnode_start(w->nodes[1]);
+        if (world_run_until(w, standby_is_rejoined, 10 * SIM_US_PER_S))
+            sim_fail(w->sim, "it is rejoined before its node has read it");
+        service(w)->servers[1].logins_wait = false;
+        if (world_run_until(w, standby_is_rejoined, 10 * SIM_US_PER_S))
+            sim_fail(w->sim, "it is rejoined although it streams");
+        end(w);
+    }
+}
