@@ -160,9 +160,7 @@ static void on_recv(struct raft_io *inner, struct raft_message *m)
         return;
     }
     mirror(g);
-    if (m->type == RAFT_TIMEOUT_NOW)
-        g->handed_term = m->timeout_now.term + 1;
-    else if (m->type == RAFT_APPEND_ENTRIES) {
+    if (m->type == RAFT_APPEND_ENTRIES) {
         g->outdated = m->append_entries.term < g->config.raft->current_term;
         if (!g->outdated) {
             io_guard_peer_committed(g, m->append_entries.leader_commit);
@@ -207,6 +205,7 @@ static void on_tick(struct raft_io *inner)
     if (g->dead)
         return;
     mirror(g);
+    io_guard_before_tick(g);
     g->tick(&g->outer);
     at_rest(g);
     if (!g->dead && !g->closing)
@@ -307,8 +306,8 @@ static int guard_send(struct raft_io *outer, struct raft_io_send *req, const str
         return RAFT_NOCONNECTION; /* this node lost the lead during the load; the peer would suspect a stolen key */
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && g->outdated)
         reject(&corrected.append_entries_result);
-    if (m->type == RAFT_REQUEST_VOTE && m->request_vote.term != g->handed_term)
-        corrected.request_vote.disrupt_leader = false;
+    if (m->type == RAFT_REQUEST_VOTE_RESULT)
+        io_guard_tell_term(g, &corrected.request_vote_result);
     io_guard_peer_sent(g, &corrected);
     return mirrored(g, g->config.inner->send(g->config.inner, req, &corrected, cb));
 }

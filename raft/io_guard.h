@@ -10,7 +10,7 @@
  *  6. an append that does not complete is a hung disk: `stalled` first, fatal later;
  *  7. the time of the last message of each peer is kept;
  *  8. a snapshot that is sent carries its own term (libraft may send that of an older one with it), and one of a later term than its message is not sent;
- *  9. a peer's higher term is learned from its pre-vote (or a longer log behind a higher term would never be elected);
+ *  9. a peer's higher term is learned from its answer to our pre-vote (or a longer log behind a higher term would never be elected);
  * 10. `receipt` records what this node promises to others: term and vote before libraft acts on them, and the end of the log after an append
  *     and before a cut;
  * 11. a change of the members comes as the first entry of its message (raft/append_cut.h);
@@ -23,8 +23,8 @@
  *     of a pointer, and one time in 256 a late answer to a pre-vote ends the term of a healthy leader;
  * 16. an append that would cut the log is dropped while this node writes a snapshot; the leader sends it again. libraft may forget the cut then
  *     (UvBarrier loses the second barrier), and would store the new entries behind the old ones and acknowledge them;
- * 17. the vote requests of a node that is handed the lead may depose a leader in that one election. libraft keeps the permission for as long as the node is a
- *     candidate, so one that cannot win would end every later term;
+ * 17. a candidate whose election has failed begins again with a pre-vote, and without a handover's permission to depose a leader. Otherwise one that cannot
+ *     win would take term after term, and end every later one;
  * 18. a snapshot that cannot be read for a peer is fatal: libraft would free two pointers that it has never set;
  * 19. a node that has not yet heard of its own vote gives it to a candidate with a longer log. Otherwise the cluster could stay without a leader for ever;
  * 20. the successor in a handover is told to stand again when it has the whole log.
@@ -53,7 +53,7 @@ struct io_guard_receipt {
 
 struct io_guard_config {
     struct raft_io *inner; /* borrowed; its `data` is the guard's from now on */
-    struct raft *raft;     /* only read, except for 19 and 20 */
+    struct raft *raft;     /* only read, except for 17, 19 and 20 */
     unsigned heartbeat_ms;
     unsigned election_ms;
 
@@ -101,7 +101,6 @@ struct io_guard {
     node_id led_by;
     raft_term told_term; /* the last term in which this node acknowledged entries, and up to which */
     raft_index told_index;
-    raft_term handed_term;   /* the last term for which a leader told this node to stand */
     raft_index next_index;   /* where the next append begins */
     raft_index loaded_index; /* of the snapshot that was last read in order to be sent */
     raft_term loaded_term;

@@ -2,26 +2,6 @@
 
 #include "raft/recv_check.h"
 
-/* libraft neither adopts the term of a pre-vote nor tells its own term to a pre-vote of a lower one. If one node has the longer log and the
- * other the higher term, they refuse each other for ever. So the guard passes the term to libraft in a vote request that cannot be granted.
- * That disturbs nothing, because there is no leader. */
-static void learn_term(struct io_guard *g, const struct raft_message *m)
-{
-    raft_id leader = 0;
-    const char *address = NULL;
-    struct raft_message told = *m;
-    if (!m->request_vote.pre_vote || m->request_vote.term <= g->config.raft->current_term + 1)
-        return;
-    raft_leader(g->config.raft, &leader, &address);
-    if (leader != 0 || (int)raft_state(g->config.raft) == RAFT_LEADER)
-        return;
-    told.request_vote.pre_vote = false;
-    told.request_vote.term = m->request_vote.term - 1;
-    told.request_vote.last_log_index = 0;
-    told.request_vote.last_log_term = 0;
-    g->recv(&g->outer, &told);
-}
-
 /* NULL: this node has a vote in its own member list, or is not in it. */
 static struct raft_server *seat_without_vote(const struct raft *raft)
 {
@@ -46,7 +26,6 @@ void io_guard_ask_vote(struct io_guard *g, struct raft_message *m)
     struct raft_server *seat = is_ahead(g->config.raft, &m->request_vote) ? seat_without_vote(g->config.raft) : NULL;
     int role = seat != NULL ? seat->role : RAFT_VOTER;
 
-    learn_term(g, m);
     if (seat != NULL) {
         seat->role = RAFT_VOTER;
         m->request_vote.disrupt_leader = true;
@@ -65,4 +44,24 @@ void io_guard_follow_handover(struct io_guard *g)
     if (raft->leader_state.transferring && raft_match_index(raft, raft->leader_state.transferee, &has) == 0 &&
         has < recv_last_index(raft))
         raft->leader_state.transferring = false;
+}
+
+/* libraft neither adopts the term of a pre-vote nor tells its own term to a pre-vote of a lower one. If one node has the longer log and the other the higher
+ * term, they would refuse each other for ever. A candidate does adopt the term of an answer. */
+void io_guard_tell_term(const struct io_guard *g, struct raft_request_vote_result *answer)
+{
+    if (answer->pre_vote && !answer->vote_granted && answer->term < g->config.raft->current_term)
+        answer->term = g->config.raft->current_term;
+}
+
+/* libraft goes on without a pre-vote once one has passed, and takes a term at each timeout. A node that is cut off then would, after some days, be too far ahead
+ * to be believed (RECV_TERM_STEP_MAX). */
+void io_guard_before_tick(struct io_guard *g)
+{
+    struct raft *raft = g->config.raft;
+
+    if ((int)raft_state(raft) == RAFT_CANDIDATE && g->config.inner->time(g->config.inner) >= raft_timeout(raft)) {
+        raft->candidate_state.in_pre_vote = true;
+        raft->candidate_state.disrupt_leader = false;
+    }
 }

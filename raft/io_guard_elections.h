@@ -1,4 +1,4 @@
-/* The part of the guard that keeps elections from failing where Raft would let them succeed: items 9, 19 and 20 of raft/io_guard.h. */
+/* The part of the guard that keeps elections from failing where Raft would let them succeed: items 9, 17, 19 and 20 of raft/io_guard.h. */
 #ifndef COORD_RAFT_IO_GUARD_ELECTIONS_H
 #define COORD_RAFT_IO_GUARD_ELECTIONS_H
 
@@ -8,5 +8,8 @@
 void io_guard_ask_vote(struct io_guard *g, struct raft_message *m);
 /* Call at a leader, with libraft at rest. */
 void io_guard_follow_handover(struct io_guard *g);
+/* For each answer to a vote request that libraft sends. */
+void io_guard_tell_term(const struct io_guard *g, struct raft_request_vote_result *answer);
+void io_guard_before_tick(struct io_guard *g);
 
 #endif

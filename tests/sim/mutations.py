@@ -252,6 +252,11 @@ BY_RAFT_ROOM = {
         (
             ('raft/io_guard_elections.c', 'seat->role = RAFT_VOTER;', ';'),
         )),
+    'candidate_takes_term_after_term': Mutant(
+        "libraft's own: a candidate that is cut off raises its term at each timeout",
+        (
+            ('raft/io_guard_elections.c', 'raft->candidate_state.in_pre_vote = true;', ';'),
+        )),
     'successor_told_too_early': Mutant(
         "libraft's own: the successor is told to stand once, before it has the whole log",
         (
@@ -265,7 +270,7 @@ BY_RAFT_ROOM = {
     'terms_are_not_learned': Mutant(
         "libraft's own: a longer log behind a higher term is never elected",
         (
-            ('raft/io_guard_elections.c', 'learn_term(g, m);', ';'),
+            ('raft/io_guard_elections.c', 'answer->term = g->config.raft->current_term;', ';'),
         )),
     'snapshots_meet': Mutant(
         "libraft's own: a snapshot is installed while another one is being written",

@@ -209,6 +209,8 @@ TEST(a_new_voter_that_has_missed_its_promotion_still_elects_a_leader)
             isolate(c, 3, true); /* it still believes in its leader then */
         sim_run(c->sim, 3 * SIM_US_PER_S);
         assert_int_equal(cluster_leader(c), 4);
+        if (seed % 4 == 0)
+            cluster_disk(c, 3)->term += 5; /* heard of from the voter that is dead now */
         if (seed % 2 == 0)
             cluster_start(c, 3);
         else
@@ -216,6 +218,25 @@ TEST(a_new_voter_that_has_missed_its_promotion_still_elects_a_leader)
         assert_true(cluster_run_until_leader(c, 10 * SIM_US_PER_S) < 4);
         end(c);
     }
+}
+
+TEST(a_candidate_that_is_cut_off_takes_no_further_terms_and_deposes_nobody)
+{
+    struct cluster *c = begin(1, &guarded);
+    unsigned leader = cluster_run_until_leader(c, 10 * SIM_US_PER_S), next = (leader + 1) % 3;
+    uint64_t term;
+
+    sim_run(c->sim, SIM_US_PER_S);
+    term = cluster_disk(c, next)->term;
+    assert_int_equal(rnode_transfer(cluster_rnode(c, leader), cluster_id_of(c, next), NULL), STATUS_OK);
+    net_cut(&c->net, next, third(leader, next), true);
+    net_cut(&c->net, next, leader, true);
+    sim_run(c->sim, 20 * SIM_US_PER_S);
+    net_cut(&c->net, next, third(leader, next), false);
+    sim_run(c->sim, 20 * SIM_US_PER_S);
+    assert_int_equal(cluster_disk(c, next)->term, term + 1);
+    assert_true(cluster_leads(c, leader));
+    end(c);
 }
 
 TEST(a_successor_with_a_slow_disk_takes_the_lead_at_the_first_try)
