@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/gates.h"
+#include "raft/rnode_internal.h"
 #include "raft/rnode_members.h"
 
 #define WISH_EVERY_MAX_US (900 * SIM_US_PER_MS)
@@ -217,6 +218,69 @@ static void note_lists(struct run *r)
                      r->wanted->members[i].voter ? " voter" : "", r->wanted->members[i].heard ? " heard" : "");
 }
 
+static bool votes_in(const struct raft_configuration *list, raft_id id)
+{
+    for (unsigned i = 0; i < list->n; i++)
+        if (list->servers[i].id == id)
+            return list->servers[i].role == RAFT_VOTER;
+    return false;
+}
+
+/* Two kinds of node are known to give no vote (docs/decisions/0001-libraft.md): one that has only the first entry, and one that is being made a non-voter. */
+static bool would_vote(struct cluster *c, unsigned node)
+{
+    const struct raft *raft =
+        node < c->options.node_count && cluster_up(c, node) ? &cluster_rnode(c, node)->raft : NULL;
+
+    return raft != NULL && disk_last_index(cluster_disk(c, node)) > 1 &&
+           !(raft->configuration_uncommitted_index != 0 && votes_in(&raft->configuration_committed, raft->id) &&
+             !votes_in(&raft->configuration, raft->id));
+}
+
+/* By the list of each node that runs. */
+static bool a_majority_runs(struct cluster *c)
+{
+    bool any = false;
+
+    for (unsigned i = 0; i < c->options.node_count; i++) {
+        struct rnode_member list[2 * NODES_MAX];
+        size_t count = cluster_up(c, i) ? rnode_members(cluster_rnode(c, i), list, sizeof list / sizeof list[0]) : 0;
+        unsigned voters = 0, running = 0;
+
+        for (size_t k = 0; k < count; k++) {
+            voters += list[k].voter;
+            running += list[k].voter && would_vote(c, node_of(c, list[k].id));
+        }
+        if (voters > 0 && 2 * running <= voters)
+            return false;
+        any = any || voters > 0;
+    }
+    return any;
+}
+
+/* coord is needed when a site stays dead. A cluster that is healed completely would hide that it had needed that node. */
+static void lose_one(struct run *r)
+{
+    struct cluster *c = r->c;
+    unsigned leader = cluster_leader(c), count = c->options.node_count;
+    unsigned dead = leader < count ? leader : (unsigned)sim_random(c->sim, count);
+    int64_t end_us = c->sim->now_us + SETTLE_MAX_US;
+    uint64_t before = c->acked_count;
+
+    chaos_end_faults(c);
+    if (cluster_up(c, dead))
+        cluster_crash(c, dead);
+    while (c->acked_count == before && !c->sim->failed && a_majority_runs(c)) {
+        sim_run(c->sim, SETTLE_STEP_US);
+        chaos_restart_fatal(c);
+        if (cluster_leader(c) < count)
+            (void)cluster_propose(c, cluster_leader(c));
+        if (c->sim->now_us > end_us)
+            sim_fail(c->sim, "a majority runs without node %u, and acknowledges no write", dead);
+    }
+    r->counts->survived += c->acked_count > before;
+}
+
 static void settle(struct run *r)
 {
     struct sim *s = r->c->sim;
@@ -272,6 +336,7 @@ void member_chaos_run(struct cluster *c, const struct chaos_options *options, st
             next_wish_us = s->now_us + sim_between(s, 0, WISH_EVERY_MAX_US);
         }
     }
+    lose_one(&r);
     settle(&r);
     free(r.wanted);
 }

@@ -6,7 +6,7 @@
 #include "tests/sim/chaos.h"
 
 struct member_chaos_counts {
-    uint64_t added, removed, promoted, demoted, handed_over, leaders_removed, steps;
+    uint64_t added, removed, promoted, demoted, handed_over, survived, leaders_removed, steps;
 };
 
 /* As chaos_run, for a rnode cluster of which some nodes are absent (cluster_options.first_count). At the end Raft's list must be the one

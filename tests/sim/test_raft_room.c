@@ -166,7 +166,7 @@ TEST(nothing_acknowledged_is_lost_while_members_come_and_go)
     assert_true(counts.added > 2 * MEMBER_SEEDS && counts.removed > 2 * MEMBER_SEEDS);
     assert_true(counts.promoted > MEMBER_SEEDS / 10 && counts.demoted > MEMBER_SEEDS / 2);
     assert_true(counts.handed_over > MEMBER_SEEDS / 2 && counts.leaders_removed > MEMBER_SEEDS / 4);
-    assert_true(counts.steps > counts.added);
+    assert_true(counts.steps > counts.added && counts.survived > MEMBER_SEEDS / 4);
 }
 
 /* Node 3 joins while a voter is dead. Returns when the leader has begun to give it its vote. */
