@@ -78,9 +78,16 @@ bool rnode_lag(struct rnode *node, node_id id, uint64_t *entries)
     return true;
 }
 
-static size_t seats_of(const struct rnode *node, struct raft_seat *out, size_t capacity)
+/* A node that this leader does not reach is heard, too: it asks for votes. A majority must not rest on it. */
+static bool follows(const struct rnode *node, node_id id)
 {
     int64_t since_us = node->config.now_us(node->config.ctx) - 2 * (int64_t)node->config.timing.election_ms * 1000;
+    raft_index match = 0;
+    return rnode_last_heard_us(node, id) > since_us && raft_match_index(&node->raft, id, &match) == 0 && match > 1;
+}
+
+static size_t seats_of(const struct rnode *node, struct raft_seat *out, size_t capacity)
+{
     struct rnode_member members[2 * NODES_MAX]; /* a leaving member may still be listed beside its successor */
     size_t count = rnode_members(node, members, sizeof members / sizeof members[0]);
     ASSERT(count <= capacity);
@@ -89,8 +96,7 @@ static size_t seats_of(const struct rnode *node, struct raft_seat *out, size_t c
                                      .kind = members[i].voter   ? SEAT_VOTER
                                              : members[i].spare ? SEAT_SPARE
                                                                 : SEAT_STANDBY,
-                                     .heard = members[i].id == node->config.id ||
-                                              rnode_last_heard_us(node, members[i].id) > since_us };
+                                     .heard = members[i].id == node->config.id || follows(node, members[i].id) };
     return count;
 }
 

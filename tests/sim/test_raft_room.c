@@ -220,6 +220,29 @@ TEST(a_new_voter_that_has_missed_its_promotion_still_elects_a_leader)
     }
 }
 
+TEST(no_voter_leaves_while_the_other_one_only_asks_for_votes)
+{
+    struct cluster *c = begin(1, &guarded);
+    static struct state wanted;
+    struct membership_step step;
+    struct error err;
+    unsigned leader;
+
+    net_cut(&c->net, 0, 2, true);
+    net_cut(&c->net, 1, 2, true);
+    leader = cluster_run_until_leader(c, 10 * SIM_US_PER_S);
+    state_init(&wanted);
+    wanted.cluster_id = 1;
+    wanted.members[0] = (struct member){ .id = cluster_id_of(c, leader), .voter = true, .heard = true };
+    wanted.members[1] = (struct member){ .id = cluster_id_of(c, 2), .voter = true, .heard = true };
+    sim_run(c->sim, 3 * SIM_US_PER_S);
+    assert_false(rnode_members_follow(cluster_rnode(c, leader), &wanted, wanted.members[0].id, &step, &err));
+    net_heal(&c->net);
+    sim_run(c->sim, 3 * SIM_US_PER_S);
+    assert_true(rnode_members_follow(cluster_rnode(c, leader), &wanted, wanted.members[0].id, &step, &err));
+    end(c);
+}
+
 TEST(a_candidate_that_is_cut_off_takes_no_further_terms_and_deposes_nobody)
 {
     struct cluster *c = begin(1, &guarded);
