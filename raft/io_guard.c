@@ -306,6 +306,8 @@ static int guard_send(struct raft_io *outer, struct raft_io_send *req, const str
         return RAFT_NOCONNECTION; /* this node lost the lead during the load; the peer would suspect a stolen key */
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && g->outdated)
         reject(&corrected.append_entries_result);
+    if (m->type == RAFT_APPEND_ENTRIES)
+        io_guard_withhold_demotion(g, m->server_id, &corrected.append_entries);
     if (m->type == RAFT_REQUEST_VOTE_RESULT)
         io_guard_tell_term(g, &corrected.request_vote_result);
     io_guard_peer_sent(g, &corrected);

@@ -27,7 +27,8 @@
  *     win would take term after term, and end every later one;
  * 18. a snapshot that cannot be read for a peer is fatal: libraft would free two pointers that it has never set;
  * 19. a node that has not yet heard of its own vote gives it to a candidate with a longer log. Otherwise the cluster could stay without a leader for ever;
- * 20. the successor in a handover is told to stand again when it has the whole log.
+ * 20. the successor in a handover is told to stand again when it has the whole log;
+ * 21. a voter gets the entry that takes its vote away only when that entry is committed.
  *
  * After `fatal` returned (it does so only in a simulator or a test) the guard is dead: nothing passes in either direction until close. */
 #ifndef COORD_RAFT_IO_GUARD_H

@@ -2,12 +2,12 @@
 
 #include "raft/recv_check.h"
 
-/* NULL: this node has a vote in its own member list, or is not in it. */
-static struct raft_server *seat_without_vote(const struct raft *raft)
+/* NULL: that node has a vote in this list, or is not in it. */
+static struct raft_server *seat_without_vote(const struct raft_configuration *list, raft_id id)
 {
-    for (unsigned i = 0; i < raft->configuration.n; i++)
-        if (raft->configuration.servers[i].id == raft->id && raft->configuration.servers[i].role != RAFT_VOTER)
-            return &raft->configuration.servers[i];
+    for (unsigned i = 0; i < list->n; i++)
+        if (list->servers[i].id == id && list->servers[i].role != RAFT_VOTER)
+            return &list->servers[i];
     return NULL;
 }
 
@@ -23,7 +23,9 @@ static bool is_ahead(const struct raft *raft, const struct raft_request_vote *as
  * libraft refuses, also because a node without a vote never forgets its last leader. A vote request changes no list, so `seat` stays valid. */
 void io_guard_ask_vote(struct io_guard *g, struct raft_message *m)
 {
-    struct raft_server *seat = is_ahead(g->config.raft, &m->request_vote) ? seat_without_vote(g->config.raft) : NULL;
+    const struct raft *raft = g->config.raft;
+    struct raft_server *seat =
+        is_ahead(raft, &m->request_vote) ? seat_without_vote(&raft->configuration, raft->id) : NULL;
     int role = seat != NULL ? seat->role : RAFT_VOTER;
 
     if (seat != NULL) {
@@ -33,6 +35,19 @@ void io_guard_ask_vote(struct io_guard *g, struct raft_message *m)
     g->recv(&g->outer, m);
     if (seat != NULL)
         seat->role = role;
+}
+
+/* A node that alone has the entry which takes its vote away neither stands, nor votes for those who lack the entry and still need that vote. The new list needs no
+ * acknowledgement of it, so it gets the entry when that is committed. A node that is being added is in no committed list, and only waits as long. */
+void io_guard_withhold_demotion(const struct io_guard *g, raft_id to, struct raft_append_entries *append)
+{
+    const struct raft *raft = g->config.raft;
+    raft_index change = raft->configuration_uncommitted_index;
+
+    if (change > append->prev_log_index && change <= append->prev_log_index + append->n_entries &&
+        seat_without_vote(&raft->configuration, to) != NULL &&
+        seat_without_vote(&raft->configuration_committed, to) == NULL)
+        append->n_entries = (unsigned)(change - 1 - append->prev_log_index);
 }
 
 /* libraft tells its successor to stand at that node's first acknowledgement, and only once. A successor that still writes later entries ignores it. */

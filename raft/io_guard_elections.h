@@ -1,4 +1,4 @@
-/* The part of the guard that keeps elections from failing where Raft would let them succeed: items 9, 17, 19 and 20 of raft/io_guard.h. */
+/* The part of the guard that keeps elections from failing where Raft would let them succeed: items 9, 17 and 19 to 21 of raft/io_guard.h. */
 #ifndef COORD_RAFT_IO_GUARD_ELECTIONS_H
 #define COORD_RAFT_IO_GUARD_ELECTIONS_H
 
@@ -10,6 +10,8 @@ void io_guard_ask_vote(struct io_guard *g, struct raft_message *m);
 void io_guard_follow_handover(struct io_guard *g);
 /* For each answer to a vote request that libraft sends. */
 void io_guard_tell_term(const struct io_guard *g, struct raft_request_vote_result *answer);
+/* For each append that libraft sends: may shorten it. */
+void io_guard_withhold_demotion(const struct io_guard *g, raft_id to, struct raft_append_entries *append);
 void io_guard_before_tick(struct io_guard *g);
 
 #endif

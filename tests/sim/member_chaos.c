@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/gates.h"
-#include "raft/rnode_internal.h"
 #include "raft/rnode_members.h"
 
 #define WISH_EVERY_MAX_US (900 * SIM_US_PER_MS)
@@ -218,23 +217,10 @@ static void note_lists(struct run *r)
                      r->wanted->members[i].voter ? " voter" : "", r->wanted->members[i].heard ? " heard" : "");
 }
 
-static bool votes_in(const struct raft_configuration *list, raft_id id)
-{
-    for (unsigned i = 0; i < list->n; i++)
-        if (list->servers[i].id == id)
-            return list->servers[i].role == RAFT_VOTER;
-    return false;
-}
-
-/* Two kinds of node are known to give no vote (docs/decisions/0001-libraft.md): one that has only the first entry, and one that is being made a non-voter. */
+/* A node that has only the first entry withholds its vote on purpose (raft/io_guard_peers.c). */
 static bool would_vote(struct cluster *c, unsigned node)
 {
-    const struct raft *raft =
-        node < c->options.node_count && cluster_up(c, node) ? &cluster_rnode(c, node)->raft : NULL;
-
-    return raft != NULL && disk_last_index(cluster_disk(c, node)) > 1 &&
-           !(raft->configuration_uncommitted_index != 0 && votes_in(&raft->configuration_committed, raft->id) &&
-             !votes_in(&raft->configuration, raft->id));
+    return node < c->options.node_count && cluster_up(c, node) && disk_last_index(cluster_disk(c, node)) > 1;
 }
 
 /* By the list of each node that runs. */

@@ -257,6 +257,11 @@ BY_RAFT_ROOM = {
         (
             ('raft/io_guard_elections.c', 'raft->candidate_state.in_pre_vote = true;', ';'),
         )),
+    'demotion_is_sent_at_once': Mutant(
+        "libraft's own: a node that alone knows that it has lost its vote blocks every election",
+        (
+            ('raft/io_guard.c', 'io_guard_withhold_demotion(g, m->server_id, &corrected.append_entries);', ';'),
+        )),
     'successor_told_too_early': Mutant(
         "libraft's own: the successor is told to stand once, before it has the whole log",
         (

@@ -243,6 +243,27 @@ TEST(no_voter_leaves_while_the_other_one_only_asks_for_votes)
     end(c);
 }
 
+TEST(a_voter_that_alone_could_hear_of_its_demotion_still_elects_a_leader)
+{
+    struct cluster *c = begin(1, &guarded);
+    unsigned leader = cluster_run_until_leader(c, 10 * SIM_US_PER_S), demoted = (leader + 1) % 3;
+    static struct state wanted;
+    struct membership_step step;
+    struct error err;
+
+    state_init(&wanted);
+    wanted.cluster_id = 1;
+    for (unsigned i = 0; i < 3; i++)
+        wanted.members[i] = (struct member){ .id = cluster_id_of(c, i), .voter = i != demoted, .heard = true };
+    sim_run(c->sim, SIM_US_PER_S);
+    net_cut(&c->net, leader, third(leader, demoted), true);
+    assert_true(rnode_members_follow(cluster_rnode(c, leader), &wanted, cluster_id_of(c, leader), &step, &err));
+    sim_run(c->sim, 100 * SIM_US_PER_MS);
+    cluster_crash(c, leader);
+    assert_true(cluster_run_until_leader(c, 10 * SIM_US_PER_S) < 3);
+    end(c);
+}
+
 TEST(a_candidate_that_is_cut_off_takes_no_further_terms_and_deposes_nobody)
 {
     struct cluster *c = begin(1, &guarded);
