@@ -81,6 +81,7 @@ struct io_guard_snapshot; /* one snapshot being written */
 struct io_guard_peer {
     node_id id;
     int64_t heard_us;
+    int64_t answered_us; /* when it last took an append of this node's current term */
     raft_term acked_term;
     raft_index acked_index; /* what the peer acknowledged to this node in that term */
     raft_index has_index;   /* what the peer now says that it has, if that is less */
@@ -126,6 +127,7 @@ struct io_guard {
 void io_guard_init(struct io_guard *guard, const struct io_guard_config *config);
 /* INT64_MIN: never. */
 int64_t io_guard_last_heard_us(const struct io_guard *guard, node_id id);
+int64_t io_guard_last_answer_us(const struct io_guard *guard, node_id id);
 /* As rnode_behind_us() and rnode_current_us(). */
 int64_t io_guard_behind_us(const struct io_guard *guard);
 int64_t io_guard_current_us(const struct io_guard *guard);

@@ -24,7 +24,7 @@ void io_guard_peer_heard(struct io_guard *g, node_id id)
         for (size_t i = 1; i < sizeof g->peers / sizeof g->peers[0] && slot->id != 0; i++)
             if (g->peers[i].id == 0 || g->peers[i].heard_us < slot->heard_us)
                 slot = &g->peers[i]; /* a free slot, else the longest silent one: a replaced member */
-        *slot = (struct io_guard_peer){ .id = id };
+        *slot = (struct io_guard_peer){ .id = id, .answered_us = INT64_MIN };
     }
     slot->heard_us = g->config.now_us(g->config.owner);
 }
@@ -33,6 +33,12 @@ int64_t io_guard_last_heard_us(const struct io_guard *g, node_id id)
 {
     const struct io_guard_peer *peer = peer_find((struct io_guard *)g, id);
     return peer != NULL ? peer->heard_us : INT64_MIN;
+}
+
+int64_t io_guard_last_answer_us(const struct io_guard *g, node_id id)
+{
+    const struct io_guard_peer *peer = peer_find((struct io_guard *)g, id);
+    return peer != NULL ? peer->answered_us : INT64_MIN;
 }
 
 void io_guard_peer_committed(struct io_guard *g, raft_index index)
@@ -136,6 +142,9 @@ bool io_guard_peer_trusted(struct io_guard *g, const struct raft_message *m)
         return false;
     if (peer == NULL)
         return true;
+    if (m->type == RAFT_APPEND_ENTRIES_RESULT && m->append_entries_result.rejected == 0 &&
+        m->append_entries_result.term == g->config.raft->current_term)
+        peer->answered_us = peer->heard_us;
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && !peer->forgot && g->config.forgot != NULL)
         note_answer(g, peer, &m->append_entries_result);
     if (peer->forgot) {

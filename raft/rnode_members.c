@@ -82,8 +82,7 @@ bool rnode_lag(struct rnode *node, node_id id, uint64_t *entries)
 static bool follows(const struct rnode *node, node_id id)
 {
     int64_t since_us = node->config.now_us(node->config.ctx) - 2 * (int64_t)node->config.timing.election_ms * 1000;
-    raft_index match = 0;
-    return rnode_last_heard_us(node, id) > since_us && raft_match_index(&node->raft, id, &match) == 0 && match > 1;
+    return io_guard_last_answer_us(&node->guard, id) > since_us;
 }
 
 static size_t seats_of(const struct rnode *node, struct raft_seat *out, size_t capacity)

@@ -226,15 +226,14 @@ TEST(no_voter_leaves_while_the_other_one_only_asks_for_votes)
     static struct state wanted;
     struct membership_step step;
     struct error err;
-    unsigned leader;
+    unsigned leader = cluster_run_until_leader(c, 10 * SIM_US_PER_S), deaf = (leader + 1) % 3;
 
-    net_cut(&c->net, 0, 2, true);
-    net_cut(&c->net, 1, 2, true);
-    leader = cluster_run_until_leader(c, 10 * SIM_US_PER_S);
+    sim_run(c->sim, SIM_US_PER_S);
+    net_cut(&c->net, leader, deaf, true);
     state_init(&wanted);
     wanted.cluster_id = 1;
     wanted.members[0] = (struct member){ .id = cluster_id_of(c, leader), .voter = true, .heard = true };
-    wanted.members[1] = (struct member){ .id = cluster_id_of(c, 2), .voter = true, .heard = true };
+    wanted.members[1] = (struct member){ .id = cluster_id_of(c, deaf), .voter = true, .heard = true };
     sim_run(c->sim, 3 * SIM_US_PER_S);
     assert_false(rnode_members_follow(cluster_rnode(c, leader), &wanted, wanted.members[0].id, &step, &err));
     net_heal(&c->net);
