@@ -25,17 +25,21 @@ static bool receives(const struct node *n, service_id service)
     return n->state->services[service].views[node_site(n)].unreceived_ms == 0;
 }
 
-/* The log also counts the time in which this node was away, while its server may have streamed all along. */
-static enum rejoin_scope scope_of(const struct node *n, service_id service)
+/* The log also counts the time in which this node was away, while its server may have streamed all along. And one read alone may not show a stream. */
+static enum rejoin_scope scope_of(struct node *n, service_id service)
 {
-    enum rejoin_scope scope = rejoin_scope(n->state, service, node_site(n), n->services[service].rejoin_order_ms);
+    struct node_service *own = &n->services[service];
+    enum rejoin_scope scope = rejoin_scope(n->state, service, node_site(n), own->rejoin_order_ms);
     struct node_look look;
 
+    if (!n->ports.look(n->ports.ctx, service, node_site(n), &look) ||
+        (look.read ? look.opinion.streaming : !look.unread || look.put_off))
+        own->stuck_from_us = 0;
+    else if (own->stuck_from_us == 0)
+        own->stuck_from_us = node_now_us(n) + LOOK_US;
     if (scope != REJOIN_STUCK || n->state->services[service].views[node_site(n)].left_behind)
         return scope;
-    if (!n->ports.look(n->ports.ctx, service, node_site(n), &look))
-        return REJOIN_OLD_PRIMARY;
-    return (look.read ? !look.opinion.streaming : look.unread && !look.put_off) ? REJOIN_STUCK : REJOIN_OLD_PRIMARY;
+    return own->stuck_from_us != 0 && node_now_us(n) >= own->stuck_from_us ? REJOIN_STUCK : REJOIN_OLD_PRIMARY;
 }
 
 /* The objection may pass, as an election does, so a person's order stays open for as long as the log has it. */

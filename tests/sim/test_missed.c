@@ -213,7 +213,7 @@ static bool standby_is_rejoined(struct world *w)
 }
 
 /* The log counts the node's absence as time without WAL. A rejoin would end "in sync". */
-TEST(a_standby_that_streamed_while_its_node_was_away_is_not_rejoined)
+TEST(a_standby_whose_node_was_away_is_rejoined_only_when_that_node_has_seen_it_stuck)
 {
     for (uint64_t seed = 1; seed <= CASES; seed++) {
         struct world *w = begin(seed);
@@ -224,9 +224,13 @@ TEST(a_standby_that_streamed_while_its_node_was_away_is_not_rejoined)
         simnode_start(w->nodes[1]);
         if (world_run_until(w, standby_is_rejoined, 10 * SIM_US_PER_S))
             sim_fail(w->sim, "it is rejoined before its node has read it");
+        service(w)->servers[1].severed = true;
+        world_run(w, 5 * SIM_US_PER_S);
         service(w)->servers[1].logins_wait = false;
-        if (world_run_until(w, standby_is_rejoined, 10 * SIM_US_PER_S))
-            sim_fail(w->sim, "it is rejoined although it streams");
+        if (world_run_until(w, standby_is_rejoined, 5 * SIM_US_PER_S))
+            sim_fail(w->sim, "it is rejoined on its first reads");
+        if (!world_run_until(w, standby_is_rejoined, 10 * SIM_US_PER_S))
+            sim_fail(w->sim, "it is not rejoined although it stands still");
         end(w);
     }
 }
