@@ -177,7 +177,7 @@ static void wait_for_proof(const struct state *s, const struct operation *op, st
                  op->id);
     else if (state_member_slot(s, svc->lease.holder) < 0)
         text_set(out->way_out, sizeof out->way_out,
-                 "its node is no member any more: coordctl abort %" PRIu64 " keeps it; else ", op->id);
+                 "its node is no member any more: coordctl abort %" PRIu64 " keeps the old primary; else ", op->id);
     else if (service_may_write_unleased(svc))
         text_set(out->way_out, sizeof out->way_out,
                  "if the site is only cut off, reconnect it to keep its writes; else ");

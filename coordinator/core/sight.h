@@ -81,7 +81,7 @@ struct sight {
     bool read;             /* the last read has succeeded; otherwise the role is that of an earlier one */
     bool unread;           /* it was tried, and has not succeeded */
     bool met;              /* a read has reached the server, and was not put off */
-    bool put_off;          /* none has yet, and the last one only waits for that turn */
+    bool put_off;          /* none has yet, and the last one only waits for its turn to log in */
     uint64_t received_lsn; /* a standby's, as last seen; 0: none */
     uint64_t replayed_lsn; /* likewise */
     uint64_t streamed_lsn; /* likewise */

@@ -143,8 +143,7 @@ struct node_service {                /* of one service, in this life of the proc
     unsigned rejoins_failed; /* in a row */
     site_id rejoin_for;      /* the primary that the running rejoin, or the wait for the next one, is about */
     int64_t rejoin_us;       /* the earliest time of the next look */
-    int64_t
-        stuck_from_us; /* from when its own reads have shown no stream for long enough; 0: they show one, or nothing */
+    int64_t stuck_from_us;   /* from then on its server counts as stuck; 0: the reads show a stream, or nothing */
     int64_t rejoin_order_ms; /* the last order that was taken up, by its rejoin_until_ms */
 };
 
