@@ -2,8 +2,7 @@
 
 #include "io/log.h"
 
-#define SPACING_MAX_US INT64_C(200000)  /* a login that seems to cost more has met a stall of the process */
-#define URGENT_LATE_US INT64_C(1000000) /* a probe asks again at its first turn after the time that it was given */
+#define SPACING_MAX_US INT64_C(200000) /* a login that seems to cost more has met a stall of the process */
 #define LOG_AGAIN_US (60 * INT64_C(1000000))
 
 static int64_t after(int64_t last_us, int64_t now_us)
@@ -13,10 +12,10 @@ static int64_t after(int64_t last_us, int64_t now_us)
 
 int64_t login_pace_ask(struct login_pace *pace, int64_t now_us, bool urgent)
 {
-    bool yields = !urgent && pace->urgent_us != 0 && now_us < pace->urgent_us + URGENT_LATE_US;
+    int at_once = LOGINS_AT_ONCE + (urgent ? LOGINS_RESERVED : 0);
     int64_t *retry_us = urgent ? &pace->urgent_us : &pace->retry_us;
 
-    if (!yields && pace->paid_us - now_us <= (LOGINS_AT_ONCE - 1) * LOGIN_SPACING_US) {
+    if (pace->paid_us - now_us <= (at_once - 1) * LOGIN_SPACING_US) {
         pace->paid_us = after(pace->paid_us, now_us);
         return 0;
     }

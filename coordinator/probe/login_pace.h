@@ -8,6 +8,7 @@
 
 #define LOGIN_SPACING_US INT64_C(33000)    /* on average, at least */
 #define LOGINS_AT_ONCE 12                  /* after a quiet time; a service with three servers needs seven */
+#define LOGINS_RESERVED 6                  /* so many more for the urgent ones */
 #define LOGIN_WAIT_MAX_US INT64_C(5000000) /* a probe that waits does not see its server die */
 
 struct login_pace {    /* begins as zeros; the times are clock_now_us() */
@@ -18,7 +19,7 @@ struct login_pace {    /* begins as zeros; the times are clock_now_us() */
 };
 
 /* 0: the login may be made now, and is counted. Otherwise the time at which to ask again; each caller gets a later one, up to LOGIN_WAIT_MAX_US from now.
- * While an `urgent` login waits, no other one is made. */
+ * The others wait for as long as the `urgent` ones use their reserve. */
 int64_t login_pace_ask(struct login_pace *pace, int64_t now_us, bool urgent);
 /* A login has kept the loop busy for so long. On a slow or crowded machine the next ones wait longer, so that they take about a third of its time. */
 void login_pace_spent(struct login_pace *pace, int64_t busy_us);

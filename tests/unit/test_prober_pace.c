@@ -188,16 +188,16 @@ TEST(of_a_thousand_logins_a_few_are_made_at_once_and_the_others_get_turns)
         assert_int_equal(login_pace_ask(&pace, SECOND_US + i * LOGIN_SPACING_US, false), 0);
 }
 
-/* 250 services after a start: each has a standby to read and five other logins to make, and each probe has its turn once a second. */
-TEST(the_urgent_logins_are_made_before_the_others)
+/* 250 services after a start: each has a standby to read and five other logins to make, and each probe has its turn once in `turn_s`. */
+static void log_in_after_a_start(int64_t turn_s)
 {
     enum { URGENT = 250, ALL = 6 * URGENT };
-    static int64_t due_us[ALL];
+    int64_t due_us[ALL] = { 0 };
     struct login_pace pace = { 0 };
     int64_t last_us[2] = { 0, 0 };
 
     for (int64_t turn = 0; turn < 120 * ALL; turn++) {
-        int64_t now_us = SECOND_US + turn * SECOND_US / ALL, *due = &due_us[turn % ALL];
+        int64_t now_us = SECOND_US + turn * turn_s * SECOND_US / ALL, *due = &due_us[turn % ALL];
         bool urgent = turn % 6 == 0;
 
         if (*due <= now_us && (*due = login_pace_ask(&pace, now_us, urgent)) == 0) {
@@ -209,6 +209,12 @@ TEST(the_urgent_logins_are_made_before_the_others)
         assert_int_equal(due_us[i], INT64_MAX);
     assert_in_range(last_us[true] / SECOND_US, 8, 15);
     assert_in_range(last_us[false] / SECOND_US, 49, 120);
+}
+
+TEST(the_urgent_logins_are_made_before_the_others)
+{
+    log_in_after_a_start(1);
+    log_in_after_a_start(3); /* as with `cautious` timing */
 }
 
 /* In a minute in which there is always one more to make. */
