@@ -90,9 +90,10 @@ static void look_ended(struct watch *watch, struct look_slot *slot, const struct
     reply = reply != NULL ? reply : &failure;
     follow_primary(n, watch->service, svc->primary);
     if (reply->put_off) {
+        struct probe_result result = { .outcome = PROBE_NEUTRAL, .put_off = true, .view.reached = true };
+
         slot->begun.look = LOOK_READ_PERSISTENT;
-        (void)sight_take(&watch->sight, svc, &slot->begun,
-                         &(struct probe_result){ .outcome = PROBE_NEUTRAL, .put_off = true }, simnode_wall_ms(n));
+        (void)sight_take(&watch->sight, svc, &slot->begun, &result, simnode_wall_ms(n));
         return;
     }
     if (read == PROBE_OK)
