@@ -60,6 +60,7 @@ static void follow_move(struct node *n, service_id service)
     }
     own->rejoin_for = n->state->services[service].primary;
     own->rejoin_us = 0;
+    own->stuck_from_us = 0;
     own->rejoins_failed = own->rejoins_failed > 0; /* it is still stranded, but the pauses begin anew */
 }
 
@@ -78,6 +79,8 @@ void node_rejoin_tick(struct node *n, service_id service)
     if (own->rejoins_failed > 0 &&
         svc->primary == node_site(n)) /* a person has repaired it, and moved the service back */
         own->rejoins_failed = 0;
+    if (receives(n, service))
+        own->stuck_from_us = 0;
     if (own->rejoin == REJOIN_NONE) {
         /* A server may stream although its rejoin has failed or was cut off by a restart. One more try removes what that one has left. */
         bool looks_well = receives(n, service) && own->rejoins_failed == 0;

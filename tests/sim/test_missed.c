@@ -231,6 +231,10 @@ TEST(a_standby_whose_node_was_away_is_rejoined_only_when_that_node_has_seen_it_s
             sim_fail(w->sim, "it is rejoined on its first reads");
         if (!world_run_until(w, standby_is_rejoined, 10 * SIM_US_PER_S))
             sim_fail(w->sim, "it is not rejoined although it stands still");
+        w->faults_last = true; /* the rejoin succeeds */
+        world_run(w, 30 * SIM_US_PER_S);
+        if (w->nodes[1]->node.services[0].stuck_from_us != 0)
+            sim_fail(w->sim, "the next time, one read would be enough");
         end(w);
     }
 }
