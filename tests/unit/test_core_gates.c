@@ -464,6 +464,10 @@ TEST_ON(a_less_critical_service_holds_up_no_other_nor_does_a_second_try, struct 
     k->state.services[1].config.tier--;
     k->state.services[1].views[A].aborted_ms = k->now_ms - 60000;
     assert_int_equal(automatic(k, B), 0);
+    k->state.services[1].operation.kind = OPERATION_PROMOTE;
+    assert_int_equal(automatic(k, B), BIT(GATE_PARALLEL));
+    other(k, OPERATION_RUNNING)->started_ms += 540000;
+    assert_int_equal(automatic(k, B), BIT(GATE_PARALLEL));
 }
 
 TEST_ON(a_service_that_writes_again_holds_up_no_other, struct core *k)
