@@ -196,15 +196,19 @@ const char *state_takes_back(const struct state *applied, const struct state *ne
 #define STOLEN_EPOCHS UINT64_C(100000000000000)
 #define STOLEN_IDS 1000u
 
+/* One step for each generation. The one before `to` may have gone on from an older state, and so have taken more steps than lie between the two. */
+static uint64_t count_on(uint64_t counter, uint64_t step, uint64_t from, uint64_t to)
+{
+    uint64_t least = (to - 1) * step;
+
+    counter += (to - from) * step;
+    return counter < least ? least + counter % step : counter;
+}
+
 void state_go_on(struct state *s, uint64_t generation, uint64_t index)
 {
-    uint64_t steps = generation - s->generation;
-
-    s->epoch_counter += steps * STOLEN_EPOCHS;
-    /* The generation before may have gone on from an older state, and so have taken more steps. */
-    if (s->epoch_counter < (generation - 1) * STOLEN_EPOCHS)
-        s->epoch_counter = s->epoch_counter % STOLEN_EPOCHS + (generation - 1) * STOLEN_EPOCHS;
-    s->next_member_id += steps * STOLEN_IDS;
+    s->epoch_counter = count_on(s->epoch_counter, STOLEN_EPOCHS, s->generation, generation);
+    s->next_member_id = count_on(s->next_member_id, STOLEN_IDS, s->generation, generation);
     s->applied_index = index;
 }
 

@@ -378,4 +378,5 @@ TEST_ON(a_later_kept_state_goes_on_above_an_earlier_one_that_was_tried_first, st
     state_go_on(earlier, 4, 5000);
     state_go_on(&k->state, 5, 6000);
     assert_true(k->state.epoch_counter >= earlier->epoch_counter + 10000000 * (uint64_t)GENERATION_EPOCHS);
+    assert_true(k->state.next_member_id > earlier->next_member_id);
 }
