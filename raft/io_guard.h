@@ -81,7 +81,8 @@ struct io_guard_snapshot; /* one snapshot being written */
 struct io_guard_peer {
     node_id id;
     int64_t heard_us;
-    int64_t answered_us; /* when it last took an append of this node's current term */
+    int64_t answered_us; /* when it last told this node as its leader that it is up to date, or has stored more */
+    raft_index answered_index;
     raft_term acked_term;
     raft_index acked_index; /* what the peer acknowledged to this node in that term */
     raft_index has_index;   /* what the peer now says that it has, if that is less */

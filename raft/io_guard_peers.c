@@ -95,6 +95,17 @@ static void note_answer(struct io_guard *g, struct io_guard_peer *peer, const st
     peer->has_index = answer->last_log_index;
 }
 
+/* A peer whose disk hangs still answers each heartbeat, with the same index. */
+static void note_progress(const struct raft *raft, struct io_guard_peer *peer,
+                          const struct raft_append_entries_result *answer)
+{
+    if (answer->rejected != 0 || answer->term != raft->current_term)
+        return;
+    if (answer->last_log_index >= raft->commit_index || answer->last_log_index > peer->answered_index)
+        peer->answered_us = peer->heard_us;
+    peer->answered_index = answer->last_log_index;
+}
+
 /* What the leader of this term must not take back. A restart forgets what was acknowledged, but a log that ends in this term is all that leader's. */
 static raft_index acknowledged(const struct io_guard *g)
 {
@@ -142,9 +153,8 @@ bool io_guard_peer_trusted(struct io_guard *g, const struct raft_message *m)
         return false;
     if (peer == NULL)
         return true;
-    if (m->type == RAFT_APPEND_ENTRIES_RESULT && m->append_entries_result.rejected == 0 &&
-        m->append_entries_result.term == g->config.raft->current_term)
-        peer->answered_us = peer->heard_us;
+    if (m->type == RAFT_APPEND_ENTRIES_RESULT)
+        note_progress(g->config.raft, peer, &m->append_entries_result);
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && !peer->forgot && g->config.forgot != NULL)
         note_answer(g, peer, &m->append_entries_result);
     if (peer->forgot) {

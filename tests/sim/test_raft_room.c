@@ -220,25 +220,46 @@ TEST(a_new_voter_that_has_missed_its_promotion_still_elects_a_leader)
     }
 }
 
-TEST(no_voter_leaves_while_the_other_one_only_asks_for_votes)
+/* Asks the leader to remove the voter that is neither itself nor `other`. */
+static bool third_is_removed(struct cluster *c, unsigned leader, unsigned other)
 {
-    struct cluster *c = begin(1, &guarded);
     static struct state wanted;
     struct membership_step step;
     struct error err;
+
+    state_init(&wanted);
+    wanted.cluster_id = 1;
+    wanted.members[0] = (struct member){ .id = cluster_id_of(c, leader), .voter = true, .heard = true };
+    wanted.members[1] = (struct member){ .id = cluster_id_of(c, other), .voter = true, .heard = true };
+    return rnode_members_follow(cluster_rnode(c, leader), &wanted, wanted.members[0].id, &step, &err);
+}
+
+TEST(no_voter_leaves_while_the_disk_of_the_other_one_hangs)
+{
+    struct cluster *c = begin(1, &guarded);
+    unsigned leader = cluster_run_until_leader(c, 10 * SIM_US_PER_S), hung = (leader + 1) % 3;
+
+    sim_run(c->sim, SIM_US_PER_S);
+    raft_io_mem_set_fault(cluster_io(c, hung), RAFT_IO_MEM_APPEND_HANGS);
+    cluster_propose(c, leader);
+    sim_run(c->sim, 3 * SIM_US_PER_S);
+    assert_true(cluster_leads(c, leader) && !cluster_fatal(c, hung));
+    assert_false(third_is_removed(c, leader, hung));
+    end(c);
+}
+
+TEST(no_voter_leaves_while_the_other_one_only_asks_for_votes)
+{
+    struct cluster *c = begin(1, &guarded);
     unsigned leader = cluster_run_until_leader(c, 10 * SIM_US_PER_S), deaf = (leader + 1) % 3;
 
     sim_run(c->sim, SIM_US_PER_S);
     net_cut(&c->net, leader, deaf, true);
-    state_init(&wanted);
-    wanted.cluster_id = 1;
-    wanted.members[0] = (struct member){ .id = cluster_id_of(c, leader), .voter = true, .heard = true };
-    wanted.members[1] = (struct member){ .id = cluster_id_of(c, deaf), .voter = true, .heard = true };
     sim_run(c->sim, 3 * SIM_US_PER_S);
-    assert_false(rnode_members_follow(cluster_rnode(c, leader), &wanted, wanted.members[0].id, &step, &err));
+    assert_false(third_is_removed(c, leader, deaf));
     net_heal(&c->net);
     sim_run(c->sim, 3 * SIM_US_PER_S);
-    assert_true(rnode_members_follow(cluster_rnode(c, leader), &wanted, wanted.members[0].id, &step, &err));
+    assert_true(third_is_removed(c, leader, deaf));
     end(c);
 }
 
