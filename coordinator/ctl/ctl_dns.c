@@ -114,11 +114,12 @@ static void aws_pair(FILE *out, const struct pair *p)
     (void)fprintf(out,
                   "old=$(aws route53 list-resource-record-sets --hosted-zone-id %s --output json --query \\\n"
                   "    \"ResourceRecordSets[?Name=='%s.' && contains(['A','AAAA','CNAME'],Type) && "
-                  "(!SetIdentifier ||\n    (Failover && !contains(['%s','not "
-                  "%s'],SetIdentifier)))].{Action:'DELETE',ResourceRecordSet:@}\" | sed '1s/^\\[//; $s/\\]$//')\n"
+                  "(!SetIdentifier ||\n"
+                  "    (Failover && !(Type=='%s' && contains(['%s','not %s'],SetIdentifier))))]"
+                  ".{Action:'DELETE',ResourceRecordSet:@}\" | sed '1s/^\\[//; $s/\\]$//')\n"
                   "aws route53 change-resource-record-sets --hosted-zone-id %s --change-batch "
                   "'{\"Changes\":['\"${old:+$old,}\"'\n",
-                  p->zone, p->name, p->place.site, p->place.site, p->zone);
+                  p->zone, p->name, p->type, p->place.site, p->place.site, p->zone);
     (void)fprintf(
         out,
         "  {\"Action\":\"UPSERT\",\"ResourceRecordSet\":{\"Name\":\"%s\",\"Type\":\"%s\",\"SetIdentifier\":\"%s\","

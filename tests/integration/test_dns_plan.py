@@ -96,6 +96,11 @@ class DnsPlan(support.LabTest):
         self.assertIn(f"{HOME} is left as it is", self.lab.dns.run(known + records))
         self.assertEqual(self.lab.dns.look(), made)
 
+        changes = json.dumps({"Changes": [{"Action": "CREATE", "ResourceRecordSet": {**six, "SetIdentifier": "site-a", "Failover": "PRIMARY"}}]})
+        self.lab.dns.run(f"aws route53 change-resource-record-sets --hosted-zone-id {self.lab.dns.zone} --change-batch '{changes}'")
+        self.lab.dns.run(known + records)
+        self.assertEqual(self.lab.dns.look().named(SERVICE_NAME, "AAAA"), [])
+
         self.lab.dns.run(known + records.replace("site-a", "site-x"))  # as after the first site was replaced
         self.assertEqual(sorted(one["SetIdentifier"] for one in self.lab.dns.look().named(SERVICE_NAME, "A")), ["not site-x", "site-x"])
 
