@@ -1,12 +1,11 @@
 #include "postgres/checkpoint.h"
 
-#include "base/text.h"
 #include "io/clock.h"
 
 struct checkpoint {
     struct session session;
     int64_t asked_us; /* 0: not yet */
-    bool hba_asked;
+    unsigned shutdown_steps;
 };
 
 static void checkpoint_step(struct session *s)
@@ -22,23 +21,18 @@ static void checkpoint_step(struct session *s)
     session_end(s);
 }
 
-/* status warns of the missing right. It must not hold a move up. */
-static void on_shutdown_error(struct session *s)
-{
-    if (((struct checkpoint *)s)->asked_us == 0 && text_equal(s->sqlstate, PG_NO_PRIVILEGE))
-        s->err = ERROR_NONE;
-}
-
-/* A reload passes over a pg_hba.conf with a bad line, but a start does not. A line that has both a type and an error only never matches. */
+/* A reload passes over a pg_hba.conf that has a bad line or cannot be read, but a start does not. A line that has both a type and an error only never matches.
+ * A missing right to look must not hold a move up: status warns of it. It is asked for first, because an unreadable file has the same SQLSTATE. */
 static void shutdown_step(struct session *s)
 {
     struct checkpoint *c = (struct checkpoint *)s;
+    unsigned answers = c->shutdown_steps++;
 
-    if (!c->hba_asked) {
-        c->hba_asked = true;
-        s->on_error = on_shutdown_error;
+    if (answers == 0) {
+        session_query(s, "SELECT has_function_privilege('pg_hba_file_rules()', 'EXECUTE')");
+    } else if (answers == 1 && session_flag(s, 0)) {
         session_query(s, "SELECT min(line_number) FROM pg_hba_file_rules() WHERE type IS NULL");
-    } else if (c->asked_us == 0 && session_cell(s, 0)[0] != '\0') {
+    } else if (answers == 2 && c->asked_us == 0 && session_cell(s, 0)[0] != '\0') {
         error_set(&s->err, STATUS_FAILED,
                   "the primary would not start again: correct line %s of its pg_hba.conf, or of a file that it "
                   "includes (see pg_hba_file_rules)",

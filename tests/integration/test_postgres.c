@@ -549,6 +549,17 @@ TEST(a_checkpoint_brings_the_new_timeline_to_the_control_file)
     assert_string_equal(pg_server_sql(&standby, "SELECT timeline_id FROM pg_control_checkpoint()"), "2");
 }
 
+TEST(no_shutdown_is_prepared_while_the_server_cannot_read_pg_hba_conf)
+{
+    char path[512];
+
+    (void)snprintf(path, sizeof path, "%s", pg_server_sql(&standby, "SHOW hba_file"));
+    assert_int_equal(chmod(path, 0), 0);
+    (void)ends(checkpoint_before_shutdown_begin(at(&standby)), STATUS_FAILED);
+    assert_int_equal(chmod(path, 0600), 0);
+    (void)ends(checkpoint_before_shutdown_begin(at(&standby)), STATUS_OK);
+}
+
 TEST(a_shutdown_is_prepared_also_without_the_right_to_look_at_pg_hba_conf)
 {
     (void)pg_server_sql(&standby, "REVOKE EXECUTE ON FUNCTION pg_hba_file_rules() FROM coord_local");
