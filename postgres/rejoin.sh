@@ -590,10 +590,14 @@ check_delay() {
 
 # A reload passes over a pg_hba.conf with a bad line, but a start does not. A line that has both a type and an error only never matches.
 check_hba() {
-    local line
-    line=$(PGCONNECT_TIMEOUT=2 at_standby 'SELECT coalesce(min(line_number), 0) FROM pg_hba_file_rules() WHERE type IS NULL')
-    if [ -z "$line" ] && [ "$(PGCONNECT_TIMEOUT=2 at_standby "SELECT has_function_privilege('pg_hba_file_rules()', 'EXECUTE')")" = f ]; then
-        fail "the role of conninfo may not execute pg_hba_file_rules(): repeat that GRANT of setup.sql at the primary"
+    local line right='' sql='SELECT coalesce(min(line_number), 0) FROM pg_hba_file_rules() WHERE type IS NULL'
+    local -x PGCONNECT_TIMEOUT=2
+    line=$(at_standby "$sql")
+    [ -n "$line" ] || right=$(at_standby "SELECT has_function_privilege('pg_hba_file_rules()', 'EXECUTE')")
+    [ "$right" != f ] || fail "the role of conninfo may not execute pg_hba_file_rules(): repeat that GRANT of setup.sql at the primary"
+    if [ "$right" = t ]; then
+        line=$(at_standby "$sql") # the first login may only have been slow
+        [ -n "$line" ] || fail "it would not start again: let its account read pg_hba.conf (see pg_hba_file_rules)"
     fi
     [ "${line:-0}" = 0 ] || fail "it would not start again: correct line $line of its pg_hba.conf (see pg_hba_file_rules)"
 }
@@ -726,6 +730,7 @@ at_standby() {
     local pid answer
     { read -r pid && read -r answer; } < <(ask -F ' ' -d "$local" -c "SELECT max(pid) FROM pg_stat_activity WHERE backend_type = 'checkpointer'" -c "$1" 2>/dev/null) || true
     [ -n "$pid" ] || return 0
+    [[ ! -O /proc/$pid || -G /proc/$pid ]] || fail "the server runs with another group than coordd: on Debian, chgrp data_dir and restart the server"
     [ "/proc/$pid/cwd" -ef "$data" ] || fail "conninfo leads to another server than the one in data_dir: correct it under local:, and restart coordd"
     echo "${answer:-}"
 }

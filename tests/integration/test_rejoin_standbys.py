@@ -1,8 +1,10 @@
 """coord-rejoin at a standby that does not follow the new primary by itself."""
+import os
+import subprocess
 import unittest
 from pathlib import Path
 
-from test_lease_guard_support import run_as_account, wait_until
+from test_lease_guard_support import ACCOUNT, run_as_account, wait_until
 from test_rejoin import Pair
 
 
@@ -74,6 +76,19 @@ class StandbysTest(Pair):
         self.assertEqual(self.trial(), "")
         hba.write_bytes(hba.read_bytes() + b"host all app 10.9.0.1 trust\n")
         self.assertIn(f"correct line {len(hba.read_bytes().splitlines())} of its pg_hba.conf", self.trial())
+
+    def test_a_trial_finds_an_unreadable_pg_hba_conf_outside_the_data_directory(self):
+        hba = Path(self.old.data, "pg_hba.conf").rename(Path(self.old.directory, "pg_hba.conf"))
+        self.old.configure({"hba_file": f"'{hba}'"})
+        self.old.restart()
+        self.assertEqual(self.trial(), "")
+        hba.chmod(0)
+        self.assertIn("let its account read pg_hba.conf", self.trial())
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root")
+    def test_a_trial_names_the_group_that_hides_the_server(self):
+        done = subprocess.run(self.command()[:6], user=ACCOUNT, group="nogroup", cwd="/", stderr=subprocess.PIPE, text=True, check=False)
+        self.assertIn("another group than coordd", done.stderr)
 
     def test_a_trial_that_may_not_look_at_pg_hba_conf_says_so(self):
         self.old.sql("CREATE ROLE looker LOGIN IN ROLE pg_monitor")
