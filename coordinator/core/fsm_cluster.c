@@ -311,6 +311,11 @@ void fsm_executor_set(struct state *s, const struct command *c, struct outcome *
         fsm_refuse(o, "node %" PRIu64 " is no member at site %u", in->node, in->site);
         return;
     }
+    /* Otherwise the node would count as one that the holder asks for promises, as soon as the site is added again. */
+    if (service_config_site(&svc->config, in->site) == NULL) {
+        fsm_refuse(o, "the service has no server at that site any more");
+        return;
+    }
     if (lease_runs(&svc->lease) && svc->lease.site == in->site) {
         fsm_refuse(o, "the lease has not run out: its holder stays the executor");
         return;
