@@ -396,6 +396,15 @@ static struct enforcement enforced_before_renewal(const struct service *svc)
     return (struct enforcement){ .enforcing = service_enforced(svc) && in_recovery };
 }
 
+/* A node that has restarted waits out the promises that it may have forgotten, and knows their length only from the lease. */
+static uint32_t ttl_after_promotion(const struct service *svc, enum certificate_kind kind)
+{
+    bool promises_may_run = !certificate_rows[kind].covers_promises && svc->lease.promises_ended_index == 0;
+
+    return promises_may_run && svc->lease.ttl_ms > svc->config.timing.ttl_ms ? svc->lease.ttl_ms
+                                                                             : svc->config.timing.ttl_ms;
+}
+
 void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_promote *in = &c->promote;
@@ -417,7 +426,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     unleased = service_may_write_unleased(svc);
     wrote_on = promotion_misses_the_end(svc);
     refused = lease_grant(&svc->lease, in->site, svc->views[in->site].executor, s->epoch_counter + 1, s->applied_index,
-                          svc->config.timing.ttl_ms, enforced_before_renewal(svc));
+                          ttl_after_promotion(svc, kind), enforced_before_renewal(svc));
     if (refused != NULL) {
         fsm_refuse(o, "%s", refused);
         return;

@@ -182,6 +182,31 @@ TEST_ON(who_became_the_executor_behind_the_holders_back_says_nothing, struct cor
     assert_false(due(k, NODE_B, NOW_US + 100 * TTL_US));
 }
 
+/* The leader has proposed the executor while the entry that removes the site was on its way. */
+TEST_ON(a_site_that_is_added_again_has_no_executor_from_the_time_between, struct core *k)
+{
+    assert_refused(core_executor(k, C, NODE_C), k);
+    assert_accepted(core_renew(k, true), k);
+    core_add_c(k);
+    assert_accepted(core_expire_alone(k), k);
+    assert_false(due(k, NODE_C, NOW_US + 100 * TTL_US));
+}
+
+TEST_ON(a_promotion_on_a_persons_word_shortens_no_forgotten_promise, struct core *k)
+{
+    struct promises restarted;
+
+    core_ready_to_promote(k);
+    core_app(k)->proof = (struct proof){ 0 };
+    core_app(k)->lease.promises_ended_index = 0;
+    core_app(k)->lease.ttl_ms = 30000; /* the configuration's was lowered since */
+    core_app(k)->views[B].executor_index = k->state.applied_index;
+    assert_accepted(core_vouch(k), k);
+    assert_accepted(core_promote(k, B), k);
+    promises_init(&restarted, NOW_US);
+    assert_true(promises_until_us(&restarted, &k->state, APP) >= NOW_US + 30000000);
+}
+
 TEST_ON(every_verdict_has_a_word, struct core *k)
 {
     (void)k;
