@@ -70,6 +70,7 @@ struct api_promises {
     bool glass_elsewhere;        /* the glass is broken at another site than the primary's */
     bool bypass_withheld;        /* as in struct holder_service */
     bool leaderless;             /* this node knows no leader at this moment */
+    bool finds_stand_in;         /* CLOSED without a leader: node_finds_stand_in() */
     bool unheard_since_election; /* the last renewal is late, and older than the leader's term */
     node_id superseded_by; /* the member that has made a forced recovery, after which this node does nothing; 0: none */
     bool given;            /* no leader answers, and this node has promised the primary's not to take over */

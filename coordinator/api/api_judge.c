@@ -271,6 +271,31 @@ static bool judge_address(const struct state *s, service_id service, int64_t now
     return true;
 }
 
+/* This node holds the lease, and its guard's time has run out. */
+static void judge_closed(const char *primary, const struct api_promises *promises, struct api_judgement *out)
+{
+    bool asked = promises->nodes[0] != '\0';
+
+    api_say(out, API_CRITICAL, "primary %s has stopped writing, for %" PRId64 " s: ", primary, promises->ms / 1000);
+    if (!asked && !promises->leaderless) {
+        text_add(out->summary, sizeof out->summary, "its lease was not renewed");
+        api_way_out(out, "look for lease_overdue in the log of coordd at that site (journalctl -u coordd)");
+        return;
+    }
+    if (promises->finds_stand_in)
+        text_add(out->summary, sizeof out->summary,
+                 "no leader answers, and another site's server was promoted by hand");
+    else if (asked)
+        text_add(out->summary, sizeof out->summary,
+                 "no leader answers, and not every other site's node promises not to take over (%s)", promises->nodes);
+    else
+        text_add(out->summary, sizeof out->summary,
+                 "no leader answers, and it asks for no promises, as after a restart");
+    api_way_out(out, "start coordinators until a majority runs: %s; %s", promises->missing,
+                promises->finds_stand_in ? "do not break the glass here: that would make two primaries"
+                                         : "if none can be started: docs/lease_guard.md, Breaking the glass");
+}
+
 /* Without a leader, this node's state is as old as the last entry, so what the node itself observes comes first. */
 static bool judge_promises(const struct state *s, service_id service, const struct api_promises *promises,
                            struct api_judgement *out)
@@ -282,6 +307,10 @@ static bool judge_promises(const struct state *s, service_id service, const stru
         api_judge_glass(s, &s->services[service], promises, out);
         return true;
     }
+    if (promises->serving == SERVING_CLOSED) {
+        judge_closed(primary, promises, out);
+        return true;
+    }
     if (promises->serving == SERVING_BY_PROMISES) {
         api_say(out, API_WARNING,
                 "primary %s still takes writes, because %s promised not to take over; for %" PRId64
@@ -289,16 +318,6 @@ static bool judge_promises(const struct state *s, service_id service, const stru
                 primary, promises->nodes, promises->ms / 1000);
         if (partner_required(&s->services[service]))
             text_add(out->summary, sizeof out->summary, "; writes hang unless its standby confirms them");
-    } else if (promises->serving == SERVING_CLOSED && promises->nodes[0] == '\0') { /* nobody was asked */
-        api_say(out, API_CRITICAL, "primary %s has stopped writing, for %" PRId64 " s: its lease was not renewed",
-                primary, promises->ms / 1000);
-        api_way_out(out, "look for lease_overdue in the log of coordd at that site (journalctl -u coordd)");
-        return true;
-    } else if (promises->serving == SERVING_CLOSED) {
-        api_say(out, API_CRITICAL,
-                "primary %s has stopped writing, for %" PRId64 " s: no leader answers, and not every other site's "
-                "node promises not to take over (%s)",
-                primary, promises->ms / 1000, promises->nodes);
     } else if (promises->given) {
         api_say(out, API_WARNING, "primary %s; this node has promised %s not to take over for another %s", primary,
                 promises->nodes, text_span(span, promises->ms));
@@ -310,9 +329,7 @@ static bool judge_promises(const struct state *s, service_id service, const stru
     } else {
         return false;
     }
-    api_way_out(
-        out, "start coordinators until a majority runs: %s%s", promises->missing,
-        promises->serving == SERVING_CLOSED ? "; if none can be started: docs/lease_guard.md, Breaking the glass" : "");
+    api_way_out(out, "start coordinators until a majority runs: %s", promises->missing);
     return true;
 }
 

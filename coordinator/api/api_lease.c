@@ -67,7 +67,8 @@ void api_describe_lease(const struct node *n, service_id service, struct api_pro
     out->serving = serving_now(&n->state->services[service], &seen, now_us);
     if (out->serving == SERVING_CLOSED) {
         out->ms = (now_us - lease->renewed_us) / 1000;
-        if (lease->asking)
+        out->finds_stand_in = out->leaderless && node_finds_stand_in(n, service);
+        if (lease->asking && now_us - lease->asked_us < n->state->services[service].lease.ttl_ms * INT64_C(1000))
             name_refusals(n, service, out->nodes, sizeof out->nodes);
     } else if (out->serving == SERVING_BY_PROMISES) {
         out->ms = (now_us - lease->on_promises_us) / 1000;

@@ -119,6 +119,7 @@ struct node_service {                /* of one service, in this life of the proc
     bool overdue;       /* it has not been renewed in time */
     bool asking;        /* other nodes are asked for promises */
     bool on_promises;
+    int64_t asked_us;                         /* when that was done last */
     int64_t on_promises_us;                   /* since when */
     enum promise_verdict answered[NODES_MAX]; /* by member slot, to the last question */
     /* What this node last answered to a holder, as it was logged. */
@@ -292,6 +293,8 @@ int64_t node_behind_ms(const struct node *n);
 int64_t node_wall_ms(const struct node *n);
 /* A promise that this node has given for the service, or may have given before a restart, still holds. */
 bool node_promises_hold(const struct node *n, service_id service);
+/* The log knows a stand-in, or this node's probes find a standby that was promoted under broken glass. */
+bool node_finds_stand_in(const struct node *n, service_id service);
 /* Lists node names for an operator: the nodes that must promise (`askees`), or else all other coordinators. */
 void node_promise_names(const struct node *n, service_id service, bool askees, char *out, size_t capacity);
 struct serving_seen node_serving_seen(const struct node *n, service_id service);

@@ -37,8 +37,6 @@ bool node_missed_too_much(const struct node *n, service_id service);
 void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t length);
 
 /* node_lease.c */
-/* The log knows a stand-in, or this node's probes find a standby that was promoted under broken glass. */
-bool node_finds_stand_in(const struct node *n, service_id service);
 void node_lease_init(struct node *n);
 void node_lease_follow(struct node *n); /* the applied state has changed */
 void node_lease_tick(struct node *n);

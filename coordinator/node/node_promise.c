@@ -55,6 +55,7 @@ void node_promise_ask(void *node, node_id to, const struct promise_ask *ask)
                   node_service_name(n, ask->renew.service), ask->renew.epoch, state_node_name(n->state, to),
                   node_knows_leader(n) ? "the leader does not answer renewals" : "no leader is known");
     seen->asking = true;
+    seen->asked_us = node_now_us(n);
     if (promise_ask_encode(ask, bytes, sizeof bytes, &length) == STATUS_OK)
         (void)n->link->send(n->link->ctx, to, MESSAGE_PROMISE_ASK, bytes,
                             length); /* a lost one is followed by the next */

@@ -1,6 +1,7 @@
 /* Without a leader: a healthy primary goes on while the other sites' nodes promise, stops without them, and nothing moves meanwhile. Five nodes:
  * site 0 and site 1 have databases, site 2 has three witnesses. The instant checks of the world run in all of them. */
 #include "tests/sim/scenario.h"
+#include "tests/sim/status_check.h"
 
 #define WITNESSES 0x1cu /* hosts 2, 3 and 4 */
 #define TTL_US (2 * (int64_t)SIM_US_PER_S)
@@ -271,6 +272,7 @@ TEST(a_server_that_restarts_on_promises_stays_closed_until_the_log_has_seen_it)
         server_kill(&service(w)->servers[0]);
         server_start(&service(w)->servers[0]);
         expect_closed(w, 5 * TTL_US);
+        assert_non_null(strstr(status_at(w->nodes[0], 0).summary, "it asks for no promises"));
         start_witnesses(w);
         assert_true(world_run_until(w, renewed_by_log, LEADER_MAX_US));
         end(w);

@@ -4,6 +4,7 @@
 #include "core/rival.h"
 #include "tests/sim/faults_internal.h"
 #include "tests/sim/scenario.h"
+#include "tests/sim/status_check.h"
 
 #define CASES 6 /* seeds: three orders of return, each with both ways out */
 #define TTL_US (2 * (int64_t)SIM_US_PER_S)
@@ -214,6 +215,20 @@ TEST(a_node_that_finds_a_stand_in_gives_no_promise)
         world_run(w, TTL_US);
         choose_and_end(w, seed % 2);
     }
+}
+
+TEST(the_node_of_a_closed_primary_advises_no_broken_glass_beside_a_stand_in)
+{
+    struct world *w = begin(1, 2, 5);
+    struct api_judgement said;
+
+    promote_under_glass(w);
+    world_run(w, 2 * TTL_US);
+    said = status_at(w->nodes[0], 0);
+    assert_non_null(strstr(said.summary, "another site's server was promoted by hand"));
+    assert_non_null(strstr(said.way_out, "do not break the glass here"));
+    site_start(w, 2);
+    choose_and_end(w, 1);
 }
 
 static bool acts(struct world *w)
