@@ -84,12 +84,14 @@ static bool is_lost(const struct service *svc)
     return !lease_live(&svc->lease) || verdict_accuses_primary(svc);
 }
 
-/* That depends on the mode in which the last writes were acknowledged. A change to sync_degradable is harmless: it keeps the partner for as long as
- * the primary is accused. */
+/* That depends on the mode in which the last writes were acknowledged. A change to sync_degradable keeps a partner in sync for as long as the
+ * primary is accused. But it would free a new partner that still lacks what the last one had confirmed. */
 static bool changes_who_may_take_over(const struct service *svc, const struct service_config *next)
 {
+    bool catches_up = partner_strict(svc) && svc->partner.site != SITE_NONE && !svc->partner.in_sync;
+
     return next->replication != svc->config.replication && svc->armed && svc->primary != SITE_NONE && is_lost(svc) &&
-           !(next->replication == REPLICATION_DEGRADABLE && lease_live(&svc->lease));
+           !(next->replication == REPLICATION_DEGRADABLE && lease_live(&svc->lease) && !catches_up);
 }
 
 static bool drops_partner(const struct service *svc, const struct service_config *next)

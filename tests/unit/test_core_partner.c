@@ -452,6 +452,9 @@ TEST_ON(nor_can_the_service_be_made_asynchronous_then, struct core *k)
     config.replication = REPLICATION_DEGRADABLE;
     k->state.members[state_member_slot(&k->state, NODE_A)].heard = true;
     assert_true(verdict_accuses_primary(core_app(k)));
+    core_app(k)->partner.in_sync = false; /* as just after it has replaced another */
+    assert_refused(core_configure(k, &config), k);
+    core_app(k)->partner.in_sync = true;
     assert_accepted(core_configure(k, &config), k);
     assert_true(partner_forbids(core_app(k), C));
 }
