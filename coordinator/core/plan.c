@@ -456,12 +456,21 @@ static bool needs_partner_at(const struct state *s, const struct service *svc, n
            svc->views[svc->partner.site].executor == node && state_heard(s, node);
 }
 
+/* A service that is not enforced takes writes also before its first lease. */
+static bool serves_unleased_at(const struct state *s, const struct service *svc, node_id node)
+{
+    return svc->primary == SITE_NONE && !service_enforced(svc) && svc->views[svc->config.primary].executor == node &&
+           verdict_takes_logins(s, svc, svc->config.primary);
+}
+
 bool plan_machine_serves_others(const struct state *s, const struct service *svc)
 {
+    node_id node = svc->lease.holder;
+
     for (const struct service *other = s->services; other < s->services + s->service_end; other++)
         if (other->present && other != svc &&
-            (other->lease.holder == svc->lease.holder ? may_serve(other)
-                                                      : needs_partner_at(s, other, svc->lease.holder)))
+            (other->lease.holder == node ? may_serve(other)
+                                         : needs_partner_at(s, other, node) || serves_unleased_at(s, other, node)))
             return true;
     return false;
 }
@@ -519,9 +528,13 @@ static bool is_severing(const struct state *s, const struct operation *op)
 
 const char *plan_switch_off_objection(const struct state *s, const struct operation *op, bool knows_leader)
 {
+    const struct service *svc = &s->services[op->service];
+
     if (!knows_leader)
         return "no leader is known, so this node cannot tell whether the machine must still go off";
-    if (plan_machine_serves_others(s, &s->services[op->service]))
+    if (!certificate_any(&svc->proof, &svc->lease, NULL) && !switch_off_is_due(svc))
+        return "the machine must stay on now: the old primary may be serving again";
+    if (plan_machine_serves_others(s, svc))
         return "the machine must stay on now: another service needs it";
     if (!can_take_over(s, op) && !(is_severing(s, op) && target_passes_gates(s, op)))
         return "the machine must stay on now: no standby can take over";

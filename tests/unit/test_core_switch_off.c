@@ -181,6 +181,12 @@ TEST_ON(the_machine_stays_on_for_a_paused_service_that_answers, struct core *k)
     assert_int_equal(plan_run_node(&k->state, core_operation(k), off), NODE_B); /* it is down, too */
     other->views[A].verdict = VERDICT_DEGRADED;
     assert_int_equal(plan_run_node(&k->state, core_operation(k), off), 0);
+    other->primary = SITE_NONE; /* it has never had a lease */
+    other->lease = (struct lease){ .site = SITE_NONE };
+    assert_int_equal(plan_run_node(&k->state, core_operation(k), off), NODE_B); /* no probe gets in */
+    other->views[A].opinions[state_member_slot(&k->state, NODE_C)] =
+        (struct opinion){ .word = OPINION_UP, .role = ROLE_PRIMARY, .kinds_up = 1u << KIND_DATABASE };
+    assert_int_equal(plan_run_node(&k->state, core_operation(k), off), 0);
 }
 
 TEST_ON(the_machine_stays_on_for_a_service_that_writes_without_its_lease, struct core *k)
@@ -481,8 +487,10 @@ TEST_ON(a_machine_whose_server_answers_again_stays_on, struct core *k)
 {
     lose_a_known_machine(k, true);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_null(plan_switch_off_objection(&k->state, core_operation(k), true));
     assert_accepted(core_opinion(k, NODE_C, A, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_false(due(k, STEP_SWITCH_OFF));
+    assert_non_null(plan_switch_off_objection(&k->state, core_operation(k), true)); /* if it is assigned already */
 }
 
 TEST_ON(a_lease_that_was_used_on_two_machines_has_to_run_out, struct core *k)
