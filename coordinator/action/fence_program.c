@@ -116,7 +116,7 @@ const char *fence_program_astray(machine_id named, machine_id reported)
     if (reported != 0)
         return "points at another machine than the primary's machine_id";
     /* The agent looked the machine up, for example a pod by its name, and may have found the primary's successor. */
-    return "names a machine, and the file of the primary's node has no machine_id";
+    return "names a machine, and the primary's node has no machine_id, or has not reported it yet";
 }
 
 machine_id fence_program_own_machine(const char *path)

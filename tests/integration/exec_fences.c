@@ -73,7 +73,7 @@ void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "wrapper status ended with 0: -o status");
     switches_off("naming");
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A,
-              "naming names a machine, and the file of the primary's node has no machine_id");
+              "naming names a machine, and the primary's node has no machine_id, or has not reported it yet");
     switches_off("other");
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "this host lists no program other");
     site->switch_off_else_count = 2;
