@@ -187,6 +187,8 @@ TEST_ON(the_machine_stays_on_for_a_paused_service_that_answers, struct core *k)
     other->views[A].opinions[state_member_slot(&k->state, NODE_C)] =
         (struct opinion){ .word = OPINION_UP, .role = ROLE_PRIMARY, .kinds_up = 1u << KIND_DATABASE };
     assert_int_equal(plan_run_node(&k->state, core_operation(k), off), 0);
+    other->views[A].opinions[state_member_slot(&k->state, NODE_A)].obstacle = OBSTACLE_NO_SOCKET; /* on another host */
+    assert_int_equal(plan_run_node(&k->state, core_operation(k), off), NODE_B);
 }
 
 TEST_ON(the_machine_stays_on_for_a_service_that_writes_without_its_lease, struct core *k)
