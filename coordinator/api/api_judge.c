@@ -283,8 +283,7 @@ static void judge_closed(const char *primary, const struct api_promises *promise
         return;
     }
     if (promises->finds_stand_in)
-        text_add(out->summary, sizeof out->summary,
-                 "no leader answers, and another site's server was promoted by hand");
+        text_add(out->summary, sizeof out->summary, "no leader answers, and another site's server has been promoted");
     else if (asked)
         text_add(out->summary, sizeof out->summary,
                  "no leader answers, and not every other site's node promises not to take over (%s)", promises->nodes);

@@ -293,7 +293,7 @@ int64_t node_behind_ms(const struct node *n);
 int64_t node_wall_ms(const struct node *n);
 /* A promise that this node has given for the service, or may have given before a restart, still holds. */
 bool node_promises_hold(const struct node *n, service_id service);
-/* The log knows a stand-in, or this node's probes find a standby that was promoted under broken glass. */
+/* The log knows a stand-in, or this node's probes find a standby that was promoted under broken glass, or has had a later lease. */
 bool node_finds_stand_in(const struct node *n, service_id service);
 /* Lists node names for an operator: the nodes that must promise (`askees`), or else all other coordinators. */
 void node_promise_names(const struct node *n, service_id service, bool askees, char *out, size_t capacity);

@@ -225,7 +225,7 @@ TEST(the_node_of_a_closed_primary_advises_no_broken_glass_beside_a_stand_in)
     promote_under_glass(w);
     world_run(w, 2 * TTL_US);
     said = status_at(w->nodes[0], 0);
-    assert_non_null(strstr(said.summary, "another site's server was promoted by hand"));
+    assert_non_null(strstr(said.summary, "another site's server has been promoted"));
     assert_non_null(strstr(said.way_out, "do not break the glass here"));
     site_start(w, 2);
     choose_and_end(w, 1);
