@@ -201,16 +201,20 @@ static struct phrase failure_of(const struct state *s, const struct service *svc
 }
 
 /* The standby's node may have lost sight of the primary long before the log did: every renewal has told how far the primary had written.
- * A server on an earlier timeline, such as an old backup, lacks at least as much. */
+ * A server on an earlier timeline, such as an old backup, lacks at least as much, and what it holds beyond the fork does not count. */
 static void widen_gap(struct position *p, const struct mark *mark)
 {
+    bool parted = p->timeline < mark->timeline && mark->target_lsn != 0 && mark->target_lsn < p->lsn;
+    uint64_t held = parted ? mark->target_lsn : p->lsn;
+    uint64_t end = mark->lsn != 0 ? mark->lsn : mark->target_lsn; /* the last target may have died before it wrote */
+
     /* Its WAL has gone another way, so being ahead says nothing. */
     if (mark_branched(mark, p->timeline) || (p->timeline < mark->timeline && p->lsn >= mark->lsn && p->gap_bytes == 0))
         p->gap_known = false;
-    if (p->timeline > mark->timeline || mark->lsn <= p->lsn)
+    if (p->timeline > mark->timeline || end <= held)
         return;
-    if (!p->gap_known || p->gap_bytes < mark->lsn - p->lsn)
-        p->gap_bytes = mark->lsn - p->lsn;
+    if (!p->gap_known || p->gap_bytes < end - held)
+        p->gap_bytes = end - held;
     p->gap_known = true;
 }
 

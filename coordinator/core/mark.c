@@ -46,8 +46,12 @@ void mark_follow(struct mark *mark, const struct holding *has, instance_id insta
     if (has->in_recovery)
         mark->instance = instance; /* it holds everything, also when it ends recovery on a new timeline */
     else if (!late)
-        *mark =
-            (struct mark){ .system = has->system, .timeline = has->timeline, .lsn = has->lsn, .instance = instance };
+        *mark = (struct mark){ .system = has->system,
+                               .timeline = has->timeline,
+                               .lsn = has->lsn,
+                               .target_lsn =
+                                   mark->lsn != 0 && has->timeline == mark->timeline ? mark->target_lsn : has->lsn,
+                               .instance = instance };
     mark->newest_timeline = newest;
 }
 

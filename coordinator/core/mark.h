@@ -23,8 +23,9 @@ struct mark {
     /* The highest timeline that was assigned or seen. Each PROMOTE assigns a higher one, so that pg_rewind and streaming can tell apart two standbys that were
      * promoted one after the other from the same position. */
     uint32_t newest_timeline;
-    uint64_t lsn;         /* 0: a standby was promoted, and has not yet reported where its timeline begins */
-    uint64_t target_lsn;  /* while `lsn` is 0: how far that standby had replayed when it was chosen */
+    uint64_t lsn; /* 0: a standby was promoted, and has not yet reported where its timeline begins */
+    /* While `lsn` is 0: how far that standby had replayed when it was chosen. Then the first position that was reported on this timeline. */
+    uint64_t target_lsn;
     instance_id instance; /* a server life that holds everything up to the mark */
 };
 

@@ -245,6 +245,30 @@ TEST_ON(a_standby_that_has_gone_further_on_an_earlier_timeline_is_not_known_to_l
     assert_false(operation_candidate(core_operation(k), B)->position.gap_known);
 }
 
+TEST_ON(what_a_standby_holds_beyond_the_fork_does_not_count, struct core *k)
+{
+    struct mark *mark = &core_app(k)->mark;
+    struct holding has = { .system = mark->system, .timeline = 2, .lsn = 0x5000 };
+
+    core_begin_failover(k);
+    mark_promoted(mark, 1, 0x4000);
+    mark_follow(mark, &has, INSTANCE);
+    has.lsn = 0x9100;
+    mark_follow(mark, &has, INSTANCE);
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, 0x9000), k);
+    assert_int_equal(operation_candidate(core_operation(k), B)->position.gap_bytes, 0x4100);
+    assert_refused(core_promote(k, B), k);
+}
+
+TEST_ON(a_standby_is_compared_with_a_target_that_died_before_its_first_write, struct core *k)
+{
+    core_begin_failover(k);
+    mark_promoted(&core_app(k)->mark, 1, 0x9000);
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, 0x5000), k);
+    assert_int_equal(operation_candidate(core_operation(k), B)->position.gap_bytes, 0x4000);
+    assert_refused(core_promote(k, B), k);
+}
+
 static bool advises_patience(struct core *k)
 {
     struct plan_wait wait;
