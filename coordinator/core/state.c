@@ -232,6 +232,25 @@ node_id state_promiser_heard(const struct state *s, const struct service *svc)
     return 0;
 }
 
+static bool is_plain(const char *name)
+{
+    return name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_")] == '\0';
+}
+
+bool state_names_are_plain(const struct state *s)
+{
+    bool plain = true;
+
+    for (unsigned i = 0; i < SITES_MAX; i++)
+        plain = plain && is_plain(s->sites[i].name);
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        plain = plain && is_plain(s->members[i].name);
+    for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++)
+        for (unsigned i = 0; svc->present && i < svc->operation.run_count; i++)
+            plain = plain && is_plain(svc->operation.runs[i].name);
+    return plain;
+}
+
 static enum status check_promises(const struct state *s, const struct service *svc, struct error *err)
 {
     const struct lease *l = &svc->lease;

@@ -246,6 +246,8 @@ int recover_run(const struct node_config *config, const struct recover_line *lin
             return refuse(line->before == 0 ? err.text : "--state replaces the whole log: there is nothing to cut");
         }
     }
+    for (size_t i = 0; i < end.member_count; i++) /* a thief may have written them */
+        text_clean(end.members[i].address, strlen(end.members[i].address), false);
     text_set(cluster, sizeof cluster, "%016" PRIx64, end.identity.cluster);
     say_where_it_ends(config, &end);
     say_what_it_means(&end, line->before);

@@ -137,7 +137,7 @@ static const char *objection(void *ctx, uint64_t index, const uint8_t *bytes, si
     const struct node *n = ctx;
     struct error err = ERROR_NONE;
     struct state *s = decode(bytes, length, &err);
-    bool sound = s != NULL && state_check(s, &err) == STATUS_OK;
+    bool sound = s != NULL && state_check(s, &err) == STATUS_OK && state_names_are_plain(s);
     const char *why = "its snapshot holds no state that this coordd can read";
 
     for (unsigned i = 0; sound && i < s->service_end; i++)

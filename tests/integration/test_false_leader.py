@@ -108,6 +108,7 @@ class FalseLeader(support.LabTest):
         self.a.await_log("only rises is lower in it than here", since)
         self.lead(self.a, term, last, forged(state, last + 1, number(state, EPOCHS), number(state, CONFIGURATION)))
         self.a.await_log("a state of a later entry than its own", since)
+        self.lead(self.a, term, last, forged(state.replace(b"site-b", b'si"\r\nb'), last, number(state, EPOCHS), number(state, CONFIGURATION)))
         self.assertEqual(self.a.service()["primary"], "site-a")
         for node in (self.a, self.b):
             self.lead(node, term + 9, last, forged(state, last, number(state, EPOCHS) + 7, number(state, CONFIGURATION) + 1))
