@@ -18,6 +18,11 @@ bool shape_is_name(const char *text)
     return length > 0 && length < NAME_MAX_BYTES && text[length] == '\0' && text[0] != '-' && text[length - 1] != '-';
 }
 
+bool shape_is_plain(const char *text)
+{
+    return text[strspn(text, LOWER DIGITS "-_")] == '\0';
+}
+
 bool shape_is_node(const char *text)
 {
     return shape_is_name(text) && text[strspn(text, DIGITS)] != '\0';

@@ -7,8 +7,9 @@
 
 /* a-z 0-9 and '-', beginning and ending with a letter or digit, at most 31 characters: names appear in DNS, paths and status lines. */
 bool shape_is_name(const char *text);
-bool shape_is_node(const char *text); /* a name that cannot be taken for a member's id */
-bool shape_is_path(const char *text); /* absolute, no ".." */
+bool shape_is_plain(const char *text); /* only a-z, 0-9, '-' and '_', so it needs no escaping; may be empty */
+bool shape_is_node(const char *text);  /* a name that cannot be taken for a member's id */
+bool shape_is_path(const char *text);  /* absolute, no ".." */
 /* A numeric "127.0.0.1:7400" or "[::1]:7400", as it is printed back: no leading zeros. */
 bool shape_is_address(const char *text);
 bool shape_is_node_address(const char *text); /* such an address, or "name:port" with a DNS name */

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/shape.h"
 #include "base/text.h"
 #include "core/first_lease.h"
 #include "core/gates.h"
@@ -16,6 +17,17 @@
 #define PAUSE_WHY_BYTES 140
 _Static_assert(PAUSE_WHY_BYTES > WHO_MAX_BYTES + sizeof TEXT_CUT, "the longest name leaves room for a reason");
 
+static bool has_only_names(const struct command_cluster_init *in)
+{
+    bool names = true;
+
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        names = names && shape_is_plain(in->members[i].name);
+    for (unsigned i = 0; i < SITES_MAX; i++)
+        names = names && shape_is_plain(in->sites[i].name);
+    return names;
+}
+
 void fsm_cluster_init(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_cluster_init *in = &c->cluster_init;
@@ -26,6 +38,10 @@ void fsm_cluster_init(struct state *s, const struct command *c, struct outcome *
     }
     if (in->cluster_id == 0) {
         fsm_refuse(o, "a cluster's id must not be 0");
+        return;
+    }
+    if (!has_only_names(in)) {
+        fsm_refuse(o, "a node or a site has no valid name");
         return;
     }
     s->cluster_id = in->cluster_id;

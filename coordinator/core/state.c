@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/shape.h"
 #include "base/text.h"
 #include "core/certificate.h"
 
@@ -232,22 +233,17 @@ node_id state_promiser_heard(const struct state *s, const struct service *svc)
     return 0;
 }
 
-static bool is_plain(const char *name)
-{
-    return name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_")] == '\0';
-}
-
 bool state_names_are_plain(const struct state *s)
 {
     bool plain = true;
 
     for (unsigned i = 0; i < SITES_MAX; i++)
-        plain = plain && is_plain(s->sites[i].name);
+        plain = plain && shape_is_plain(s->sites[i].name);
     for (unsigned i = 0; i < NODES_MAX; i++)
-        plain = plain && is_plain(s->members[i].name);
+        plain = plain && shape_is_plain(s->members[i].name);
     for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++)
         for (unsigned i = 0; svc->present && i < svc->operation.run_count; i++)
-            plain = plain && is_plain(svc->operation.runs[i].name);
+            plain = plain && shape_is_plain(svc->operation.runs[i].name);
     return plain;
 }
 

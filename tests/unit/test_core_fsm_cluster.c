@@ -12,10 +12,12 @@ TEST_ON(a_cluster_is_initialised_once, struct core *k)
     assert_int_equal(k->state.cluster_id, 7);
 }
 
-TEST_ON(a_cluster_without_an_id_is_refused, struct core *k)
+TEST_ON(a_cluster_without_an_id_or_with_a_bad_name_is_refused, struct core *k)
 {
     state_init(&k->state);
     (void)core_command(k, COMMAND_CLUSTER_INIT);
+    assert_refused(core_apply(k), k);
+    k->command.cluster_init = (struct command_cluster_init){ .cluster_id = 8, .sites[0].name = "a\r\nb" };
     assert_refused(core_apply(k), k);
 }
 
