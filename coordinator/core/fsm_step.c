@@ -209,13 +209,16 @@ static void widen_gap(struct position *p, const struct mark *mark)
     uint64_t end = mark->lsn != 0 ? mark->lsn : mark->target_lsn; /* the last target may have died before it wrote */
 
     /* Its WAL has gone another way, so being ahead says nothing. */
-    if (mark_branched(mark, p->timeline) || (p->timeline < mark->timeline && p->lsn >= mark->lsn && p->gap_bytes == 0))
+    if (mark_branched(mark, p->timeline) ||
+        (p->timeline < mark->timeline && p->lsn >= mark->lsn && p->gap_bytes == 0)) {
         p->gap_known = false;
+        p->gap_bytes = 0;
+    }
     if (p->timeline > mark->timeline || end <= held)
         return;
-    if (!p->gap_known || p->gap_bytes < end - held)
+    if (p->gap_bytes < end - held)
         p->gap_bytes = end - held;
-    p->gap_known = true;
+    p->gap_known = !parted && mark->lsn != 0; /* target_lsn tells only how much it lacks at least */
 }
 
 void fsm_step_result(struct state *s, const struct command *c, struct outcome *o)

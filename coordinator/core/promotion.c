@@ -175,7 +175,7 @@ uint64_t promotion_lacks(const struct operation *op, const struct step_run *stan
 {
     const struct step_run *fence = operation_run(op, STEP_FENCE, SITE_NONE);
     const struct position *p = &standby->position;
-    uint64_t bytes = p->gap_known ? p->gap_bytes : 0;
+    uint64_t bytes = p->gap_bytes;
     bool fenced =
         fence != NULL && fence->state == RUN_DONE && fence->position.known && fence->position.timeline == p->timeline;
 

@@ -257,6 +257,7 @@ TEST_ON(what_a_standby_holds_beyond_the_fork_does_not_count, struct core *k)
     mark_follow(mark, &has, INSTANCE);
     assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, 0x9000), k);
     assert_int_equal(operation_candidate(core_operation(k), B)->position.gap_bytes, 0x4100);
+    assert_false(operation_candidate(core_operation(k), B)->position.gap_known);
     assert_refused(core_promote(k, B), k);
 }
 
@@ -266,6 +267,7 @@ TEST_ON(a_standby_is_compared_with_a_target_that_died_before_its_first_write, st
     mark_promoted(&core_app(k)->mark, 1, 0x9000);
     assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, 0x5000), k);
     assert_int_equal(operation_candidate(core_operation(k), B)->position.gap_bytes, 0x4000);
+    assert_false(operation_candidate(core_operation(k), B)->position.gap_known);
     assert_refused(core_promote(k, B), k);
 }
 
