@@ -146,6 +146,20 @@ static int64_t detected_ms(const struct state *s, const struct service *svc, con
     return by_hand && unusable_ms != 0 ? unusable_ms : s->now_ms;
 }
 
+/* A move that has brought no write must not let the next one of the same outage begin its count anew. */
+static int64_t detected_first_ms(const struct state *s, const struct service *svc,
+                                 const struct command_operation_start *in)
+{
+    const struct operation *last = &svc->operation;
+    const struct step_run *canary = operation_run(last, STEP_CANARY, last->to);
+    int64_t own_ms = detected_ms(s, svc, in), last_ms = operation_closed_since(last);
+    bool in_vain = last->id != 0 && (last->kind == OPERATION_FAILOVER || last->kind == OPERATION_PROMOTE) &&
+                   (canary == NULL || canary->state != RUN_DONE);
+    bool same_outage = svc->outage.lasts && svc->outage.began_ms <= last->started_ms;
+
+    return in_vain && same_outage && own_ms < s->now_ms && last_ms != 0 && last_ms < own_ms ? last_ms : own_ms;
+}
+
 static void begin_operation(struct state *s, struct service *svc, const struct command *c)
 {
     const struct command_operation_start *in = &c->operation_start;
@@ -157,7 +171,7 @@ static void begin_operation(struct state *s, struct service *svc, const struct c
                                          .from = in->from,
                                          .to = in->to,
                                          .old_epoch = in->epoch,
-                                         .detected_ms = detected_ms(s, svc, in),
+                                         .detected_ms = detected_first_ms(s, svc, in),
                                          .started_ms = s->now_ms,
                                          .overrides = automatic ? 0 : in->overrides };
     (void)text_copy(svc->operation.who, sizeof svc->operation.who, c->who);

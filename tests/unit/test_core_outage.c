@@ -493,6 +493,8 @@ TEST_ON(a_failover_counts_the_time_in_which_the_primary_refused_writes_before_it
     assert_accepted(core_pass_in_log(k, 30000) && core_renew(k, true), k);
     lose_a_and_keep_the_canaries(k);
     assert_int_equal(operation_closed_since(core_operation(k)), refused_ms);
+    assert_accepted(core_abort(k) && core_pass_in_log(k, 60000) && core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_int_equal(operation_closed_since(core_operation(k)), refused_ms); /* and so does its second try */
 }
 
 TEST_ON(a_failover_does_not_count_an_outage_that_lasts_only_for_want_of_a_canary, struct core *k)
