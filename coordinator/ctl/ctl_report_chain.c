@@ -1,6 +1,7 @@
 /* The chain protects only its text (core/chain.c), while a page shows the record's other fields. This file compares the two. */
 #include "ctl/ctl_report.h"
 
+#include "base/sha256.h"
 #include "base/text.h"
 #include "core/gates.h"
 
@@ -102,10 +103,19 @@ static bool has_steps(const char *line, const struct json_t *steps)
     return line[0] == '\0';
 }
 
+/* A reader compares these two with the pages before and after. */
+static bool has_digests(const char *text, const struct json_t *chain)
+{
+    char digest[SHA256_TEXT_BYTES];
+
+    sha256_text(text, digest);
+    return ctl_is(chain, "sha256", digest) && has_word(text, "previous", ctl_word_or(chain, "previous", ""));
+}
+
 const char *ctl_unchained_field(const struct json_t *move, const char *text)
 {
     const struct json_t *op = json_look(move, "operation");
-    const char *what = next_line(text), *order = next_line(what), *times = next_line(order);
+    const char *what = next_line(text), *order = next_line(what), *times = next_line(order), *field;
     const struct {
         const char *line, *key, *field;
     } rows[] = {
@@ -126,5 +136,6 @@ const char *ctl_unchained_field(const struct json_t *move, const char *text)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         if (!has_field(rows[i].line, rows[i].key, op, rows[i].field))
             return rows[i].field;
-    return has_steps(next_line(times), json_look(op, "steps")) ? unchained_order(order, op) : "steps";
+    field = has_steps(next_line(times), json_look(op, "steps")) ? unchained_order(order, op) : "steps";
+    return field != NULL || has_digests(text, json_look(move, "chain")) ? field : "chain";
 }
