@@ -5,6 +5,7 @@
 #include "core/gates.h"
 #include "core/partner.h"
 #include "core/stand_down.h"
+#include "core/switchover.h"
 #include "core/verdict.h"
 
 #include <inttypes.h>
@@ -134,10 +135,13 @@ static void judge_lost(const struct state *s, service_id service, site_id target
                  svc->config.mode == MODE_PROPOSE ? "is proposed" : "starts");
         say_when(s, service, target, now_ms, out);
         text_add(out->summary, sizeof out->summary, "%s", then);
-        text_add(out->way_out, sizeof out->way_out,
-                 "wait; to fail over now: coordctl promote %s -s %s; to prevent the failover: coordctl pause %s%s", to,
-                 svc->config.name, svc->config.name,
-                 needs_sync ? " (after that, only a promotion by hand moves it)" : "");
+        if (switchover_keeps_writes(svc, now_ms)) /* a promotion would be refused */
+            api_way_out(out, "%s", phrase_say(phrase_of(PHRASE_PRIMARY_RETURNS, "")).text);
+        else
+            text_add(out->way_out, sizeof out->way_out,
+                     "wait; to fail over now: coordctl promote %s -s %s; to prevent the failover: coordctl pause %s%s",
+                     to, svc->config.name, svc->config.name,
+                     needs_sync ? " (after that, only a promotion by hand moves it)" : "");
         return;
     }
     text_add(out->summary, sizeof out->summary, ", and the service is not moved: %s", why);

@@ -119,7 +119,9 @@ static int64_t server_returns_left_ms(const struct service *svc, int64_t now_ms)
 {
     int64_t grace_ms = svc->config.timing.local_grace_ms;
 
-    if (!gets_local_grace(svc) || !switchover_undone(svc))
+    if (!switchover_undone(svc))
+        return 0;
+    if (!gets_local_grace(svc) && (svc->views[svc->primary].verdict != VERDICT_DOWN || switchover_site_is_lost(svc)))
         return 0;
     return svc->operation.ended_ms + (grace_ms > SERVER_RETURNS_MS ? grace_ms : SERVER_RETURNS_MS) - now_ms;
 }

@@ -98,11 +98,18 @@ bool switchover_awaits_server(const struct service *svc, int64_t now_ms)
            (!lease_live(&svc->lease) || verdict_accuses_primary(svc));
 }
 
+bool switchover_site_is_lost(const struct service *svc)
+{
+    const struct site_view *view = &svc->views[svc->operation.from];
+
+    return view->verdict == VERDICT_DOWN && evidence_has(view->evidence, KIND_NODE);
+}
+
 bool switchover_keeps_writes(const struct service *svc, int64_t now_ms)
 {
     return switchover_awaits_server(svc, now_ms) && !svc->partner.in_sync &&
            operation_run(&svc->operation, STEP_FENCE, svc->operation.from)->state == RUN_DONE &&
-           svc->views[svc->primary].verdict != VERDICT_DOWN;
+           !switchover_site_is_lost(svc);
 }
 
 bool switchover_owns_shutdown(const struct service *svc)

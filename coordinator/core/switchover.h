@@ -31,6 +31,8 @@ bool switchover_undone(const struct service *svc);
 bool switchover_awaits_server(const struct service *svc, int64_t now_ms);
 /* In that time: coord itself has stopped the primary, which may hold writes that no standby has. A promotion now would lose what the abort has saved. */
 bool switchover_keeps_writes(const struct service *svc, int64_t now_ms);
+/* The site that the last operation left is down, and no node there could start its server. A node that has just restarted has no opinion yet, so `down` alone does not say that. */
+bool switchover_site_is_lost(const struct service *svc);
 
 /* switchover_undone(), and the primary has had no lease since. If its server is shutting down, the switchover has begun that, and no operator. */
 bool switchover_owns_shutdown(const struct service *svc);

@@ -372,6 +372,18 @@ TEST_ON(a_site_that_is_down_after_an_abort_gets_no_time, struct core *k)
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
 }
 
+TEST_ON(but_one_whose_node_has_only_restarted_does, struct core *k)
+{
+    abort_after_the_shutdown(k);
+    core_lose_a(k);
+    assert_accepted(core_heard(k, NODE_A, true) && core_opinion(k, NODE_A, A, OPINION_UNKNOWN, ROLE_UNKNOWN, 0), k);
+    for (node_id n = NODE_B; n <= NODE_C; n++)
+        assert_accepted(core_opinion(k, n, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE | 1u << KIND_PATH), k);
+    assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DOWN);
+    assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
+}
+
 TEST_ON(a_shutdown_after_the_next_grant_is_an_operators, struct core *k)
 {
     assert_false(switchover_owns_shutdown(core_app(k)));
