@@ -155,9 +155,12 @@ static int64_t detected_first_ms(const struct state *s, const struct service *sv
     int64_t own_ms = detected_ms(s, svc, in), last_ms = operation_closed_since(last);
     bool in_vain = last->id != 0 && (last->kind == OPERATION_FAILOVER || last->kind == OPERATION_PROMOTE) &&
                    (canary == NULL || canary->state != RUN_DONE);
-    bool same_outage = svc->outage.lasts && svc->outage.began_ms <= last->started_ms;
+    bool same_outage =
+        svc->outage.lasts && svc->outage.began_ms <= last->started_ms && svc->renewed_ms <= last->ended_ms;
+    bool hidden = last_ms != 0 && last_ms < own_ms &&
+                  last_ms < svc->renewed_ms; /* each move counts from the last renewal at the latest */
 
-    return in_vain && same_outage && own_ms < s->now_ms && last_ms != 0 && last_ms < own_ms ? last_ms : own_ms;
+    return in_vain && same_outage && hidden && own_ms < s->now_ms ? last_ms : own_ms;
 }
 
 static void begin_operation(struct state *s, struct service *svc, const struct command *c)

@@ -495,6 +495,11 @@ TEST_ON(a_failover_counts_the_time_in_which_the_primary_refused_writes_before_it
     assert_int_equal(operation_closed_since(core_operation(k)), refused_ms);
     assert_accepted(core_abort(k) && core_pass_in_log(k, 60000) && core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_int_equal(operation_closed_since(core_operation(k)), refused_ms); /* and so does its second try */
+    assert_accepted(core_abort(k) && core_pass_in_log(k, 60000), k);
+    core_app(k)->renewed_ms = k->state.now_ms; /* it has come back, and only the canary may have failed since */
+    core_app(k)->outage.unusable_ms = 0;
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_true(operation_closed_since(core_operation(k)) > refused_ms);
 }
 
 TEST_ON(a_failover_does_not_count_an_outage_that_lasts_only_for_want_of_a_canary, struct core *k)
