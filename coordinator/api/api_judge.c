@@ -136,12 +136,12 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         say_when(s, service, target, now_ms, out);
         text_add(out->summary, sizeof out->summary, "%s", then);
         if (switchover_keeps_writes(svc, now_ms)) /* a promotion would be refused */
-            api_way_out(out, "%s", phrase_say(phrase_of(PHRASE_PRIMARY_RETURNS, "")).text);
+            text_add(out->way_out, sizeof out->way_out, "wait: it is starting again after an aborted switchover");
         else
-            text_add(out->way_out, sizeof out->way_out,
-                     "wait; to fail over now: coordctl promote %s -s %s; to prevent the failover: coordctl pause %s%s",
-                     to, svc->config.name, svc->config.name,
-                     needs_sync ? " (after that, only a promotion by hand moves it)" : "");
+            text_add(out->way_out, sizeof out->way_out, "wait; to fail over now: coordctl promote %s -s %s", to,
+                     svc->config.name);
+        text_add(out->way_out, sizeof out->way_out, "; to prevent the failover: coordctl pause %s%s", svc->config.name,
+                 needs_sync ? " (after that, only a promotion by hand moves it)" : "");
         return;
     }
     text_add(out->summary, sizeof out->summary, ", and the service is not moved: %s", why);
