@@ -118,7 +118,9 @@ static void say_lost(struct ctl_page *page, const struct json_t *record)
         ctl_page_text(page, "Data lost: all that was written while %s was not the primary. No standby was promoted.",
                       to);
     else if (bytes < 0)
-        ctl_page_text(page, "Data lost: not known, since nobody saw how far %s had come.", from);
+        ctl_page_text(
+            page, "Data lost: not known, since nobody saw how far %s had come, or its WAL and that of %s have parted.",
+            from, to);
     else if (bytes == 0 && is_kind(record, "switchover"))
         ctl_page_text(page, "Data lost: none. %s had received all that %s wrote.", to, from);
     else if (bytes == 0)
