@@ -157,8 +157,8 @@ static int64_t detected_first_ms(const struct state *s, const struct service *sv
                    (canary == NULL || canary->state != RUN_DONE);
     bool same_outage =
         svc->outage.lasts && svc->outage.began_ms <= last->started_ms && svc->renewed_ms <= last->ended_ms;
-    bool hidden = last_ms != 0 && last_ms < own_ms &&
-                  last_ms < svc->renewed_ms; /* each move counts from the last renewal at the latest */
+    /* Each move counts from the last renewal anyway. */
+    bool hidden = last_ms != 0 && last_ms < own_ms && last_ms < svc->renewed_ms;
 
     return in_vain && same_outage && hidden && own_ms < s->now_ms ? last_ms : own_ms;
 }

@@ -84,8 +84,7 @@ struct position {
     uint64_t replayed_lsn;
     uint64_t guard_lsn; /* sever, of a server that is no standby: what it holds according to its guard; else 0 */
     bool gap_known;     /* the observer had seen the primary's position before */
-    uint64_t
-        gap_bytes; /* WAL that the primary was last seen to have and this standby lacks; if not known: at least so much */
+    uint64_t gap_bytes; /* WAL that the primary was seen to have and this one lacks; if not known, a lower bound */
 };
 
 /* What a step brings back. */
