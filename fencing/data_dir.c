@@ -161,10 +161,10 @@ static enum status process_check(const struct directory *d, pid_t pid, struct er
             return cwd.st_dev == d->stat.st_dev && cwd.st_ino == d->stat.st_ino ? STATUS_OK : STATUS_NOT_FOUND;
     }
     if ((errno == EACCES || errno == EPERM) && process.st_uid == d->stat.st_uid && may_be_postgres(pid))
-        return error_set(
-            err, STATUS_FAILED,
-            "process %d cannot be looked at: run it with coordd's user and group (on Debian: chgrp %s, and restart it)",
-            (int)pid, d->path);
+        return error_set(err, STATUS_FAILED,
+                         "process %d cannot be looked at: run it with coordd's user and group (Debian: chgrp postgres "
+                         "%s, and restart it)",
+                         (int)pid, d->path);
     return STATUS_NOT_FOUND; /* it ended meanwhile, is a zombie, a kernel thread or another program, or is another user's: a server runs as the owner */
 }
 

@@ -94,7 +94,7 @@ prepare() {
     [ ${#home} -le 89 ] || fail "$home is too long for the path of a socket: give drill_dir at most 89 characters"
     pid=$(at_standby "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'") ||
         fail "the standby does not answer at conninfo: start it, or see its log"
-    [[ ! -O /proc/$pid || -G /proc/$pid ]] || fail "the server runs with another group than coordd: on Debian, chgrp data_dir and restart the server"
+    [[ ! -O /proc/$pid || -G /proc/$pid ]] || fail "the server runs with another group than coordd: on Debian, run chgrp $(id -gn) $data and restart the server"
     [ "/proc/$pid/cwd" -ef "$data" ] ||
         fail "conninfo leads to another server than the one in data_dir: correct it under local:, and restart coordd"
     [ "$(at_standby 'SELECT pg_is_in_recovery()')" = t ] || fail "the server here is no standby: a drill does not copy a primary"

@@ -730,7 +730,7 @@ at_standby() {
     local pid answer
     { read -r pid && read -r answer; } < <(ask -F ' ' -d "$local" -c "SELECT max(pid) FROM pg_stat_activity WHERE backend_type = 'checkpointer'" -c "$1" 2>/dev/null) || true
     [ -n "$pid" ] || return 0
-    [[ ! -O /proc/$pid || -G /proc/$pid ]] || fail "the server runs with another group than coordd: on Debian, chgrp data_dir and restart the server"
+    [[ ! -O /proc/$pid || -G /proc/$pid ]] || fail "the server runs with another group than coordd: on Debian, run chgrp $(id -gn) $data and restart the server"
     [ "/proc/$pid/cwd" -ef "$data" ] || fail "conninfo leads to another server than the one in data_dir: correct it under local:, and restart coordd"
     echo "${answer:-}"
 }

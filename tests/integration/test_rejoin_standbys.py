@@ -88,7 +88,7 @@ class StandbysTest(Pair):
     @unittest.skipUnless(os.geteuid() == 0, "needs root")
     def test_a_trial_names_the_group_that_hides_the_server(self):
         done = subprocess.run(self.command()[:6], user=ACCOUNT, group="nogroup", cwd="/", stderr=subprocess.PIPE, text=True, check=False)
-        self.assertIn("another group than coordd", done.stderr)
+        self.assertIn(f"another group than coordd: on Debian, run chgrp nogroup {self.old.data} and", done.stderr)
 
     def test_a_trial_that_may_not_look_at_pg_hba_conf_says_so(self):
         self.old.sql("CREATE ROLE looker LOGIN IN ROLE pg_monitor")
