@@ -363,6 +363,7 @@ TEST(a_record_that_is_signed_anew_must_match_its_link)
 {
     static const char *const changes[][3] = { { "\"previous=", "\" previous=", "`chain`" },
                                               { " lsn=", " lsn=1", "`chain`" },
+                                              { "    \"previous\": null", "    \"previous\": \"00\"", "`chain`" },
                                               { " state=done service", " state=aborted service", "`state`" },
                                               { " certificate=", " certificate=X", "`certificate`" },
                                               { " overrides=0", " overrides=4", "`overrides`" },

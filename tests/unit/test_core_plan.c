@@ -559,6 +559,8 @@ TEST_ON(a_candidate_lacks_no_more_than_the_policy_allows, struct core *k)
     assert_int_equal(candidate(k), SITE_NONE);
     assert_why("lacks 1001 bytes of WAL, max_lag is 1000");
     assert_refused(core_promote(k, B), k);
+    lack(k, core_app(k)->config.max_lag_bytes + 1, false); /* a lower bound counts, too */
+    assert_int_equal(candidate(k), SITE_NONE);
     lack(k, 0, false);
     assert_int_equal(candidate(k), B);
 }

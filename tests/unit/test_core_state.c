@@ -380,3 +380,18 @@ TEST_ON(a_later_kept_state_goes_on_above_an_earlier_one_that_was_tried_first, st
     assert_true(k->state.epoch_counter >= earlier->epoch_counter + 10000000 * (uint64_t)GENERATION_EPOCHS);
     assert_true(k->state.next_member_id > earlier->next_member_id);
 }
+
+TEST_ON(a_line_end_is_found_in_the_name_of_a_site_a_member_or_a_step, struct core *k)
+{
+    char *names[] = { k->state.sites[B].name, k->state.members[0].name, core_operation(k)->runs[0].name };
+
+    core_begin_failover(k);
+    for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
+        char first = names[i][0];
+
+        names[i][0] = '\n';
+        assert_false(state_names_are_plain(&k->state));
+        names[i][0] = first;
+        assert_true(state_names_are_plain(&k->state));
+    }
+}
