@@ -158,11 +158,11 @@ void state_init_zeroed(struct state *s);
 
 /* OK, or FAILED with the invariant that does not hold. */
 enum status state_check(const struct state *s, struct error *err);
+/* Names go unescaped into headers, metrics and JSON. The commands that bring one check it, but a snapshot may hold any bytes. */
+bool state_names_are_plain(const struct state *s);
 
 /* More grants than one generation can have made, so that the next generation's epochs are above all of them. */
 #define GENERATION_EPOCHS 1000000u
-/* Names go unescaped into headers, metrics and JSON. The commands that bring one check it, but a snapshot may hold any bytes. */
-bool state_names_are_plain(const struct state *s);
 /* NULL if `next` can have developed from `applied`. Else why not: the node that sent `next` lies. */
 const char *state_takes_back(const struct state *applied, const struct state *next);
 /* Prepares a kept state to go on in `generation`, after entry `index`, in place of what an attacker with a stolen key has written since. The epochs and ids that

@@ -118,8 +118,8 @@ struct node_service {                /* of one service, in this life of the proc
     int64_t renewed_us; /* when the guard was opened last */
     bool overdue;       /* it has not been renewed in time */
     bool asking;        /* other nodes are asked for promises */
+    int64_t asked_us;   /* when they were last asked */
     bool on_promises;
-    int64_t asked_us;                         /* when that was done last */
     int64_t on_promises_us;                   /* since when */
     enum promise_verdict answered[NODES_MAX]; /* by member slot, to the last question */
     /* What this node last answered to a holder, as it was logged. */
