@@ -260,11 +260,34 @@ static bool is_commit_prepared(const Node *statement)
     return IsA(statement, TransactionStmt) && ((const TransactionStmt *)statement)->kind == TRANS_STMT_COMMIT_PREPARED;
 }
 
-/* CREATE ... IF NOT EXISTS may be a second try: see on_finish(). ALTER SYSTEM is how coord ends a wait for the partner. */
+/* CREATE ... IF NOT EXISTS may be a second try: see note_rows_written(). ALTER SYSTEM is how coord ends a wait for the partner. */
 static bool counts_as_write(Node *statement)
 {
     return IsA(statement, NotifyStmt) ||
            (!IsA(statement, AlterSystemStmt) && GetCommandLogLevel(statement) == LOGSTMT_DDL);
+}
+
+/* A commit that got no answer is visible here, also after a restart, though no other server may have it. If the client retries with INSERT ... ON
+ * CONFLICT DO NOTHING, the retry changes nothing, yet its success would acknowledge the first write. So such a statement counts as a write. One that
+ * changed rows without a transaction id has written to a foreign table, whose server commits before we could refuse. */
+static void note_rows_written(uint64 row_count)
+{
+    if (row_count == 0 || guard_partner_required())
+        wrote_without_xid = true;
+}
+
+/* To a transaction manager that tries COMMIT PREPARED again, "does not exist" means that its first try has committed. So that error is an answer, too. */
+static void check_a_second_try(MemoryContext memory)
+{
+    ErrorData *error;
+
+    if (geterrcode() != ERRCODE_UNDEFINED_OBJECT)
+        return;
+    MemoryContextSwitchTo(memory);
+    error = CopyErrorData();
+    FlushErrorState();
+    check_after(0);
+    ReThrowError(error);
 }
 
 static void on_utility(PlannedStmt *planned, const char *query, bool read_only_tree, ProcessUtilityContext context,
@@ -272,14 +295,28 @@ static void on_utility(PlannedStmt *planned, const char *query, bool read_only_t
                        QueryCompletion *completion)
 {
     const Node *statement = planned->utilityStmt;
-    bool commits_prepared = is_commit_prepared(statement) && is_answered();
+    const bool commits_prepared = is_commit_prepared(statement) && is_answered();
+    const bool copies_in = IsA(statement, CopyStmt) && ((const CopyStmt *)statement)->is_from;
+    const MemoryContext memory = CurrentMemoryContext;
 
     if (commits_prepared || (acts_before_commit(statement) && is_answered()))
         check_before();
     if (counts_as_write(planned->utilityStmt))
         wrote_without_xid = true;
-    (next_utility ? next_utility : standard_ProcessUtility)(planned, query, read_only_tree, context, params,
-                                                            environment, dest, completion);
+    PG_TRY();
+    {
+        (next_utility ? next_utility : standard_ProcessUtility)(planned, query, read_only_tree, context, params,
+                                                                environment, dest, completion);
+    }
+    PG_CATCH();
+    {
+        if (commits_prepared)
+            check_a_second_try(memory);
+        PG_RE_THROW();
+    }
+    PG_END_TRY();
+    if (copies_in) /* a function in SQL does not ask for the count */
+        note_rows_written(completion != NULL ? completion->nprocessed : 0);
     if (commits_prepared)
         check_after(0);
 }
@@ -294,21 +331,23 @@ static void on_utility(PlannedStmt *planned, const char *query, bool read_only_t
 
 static void on_object_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
-    if (access == OAT_FUNCTION_EXECUTE &&
-        (object_id == F_NEXTVAL || object_id == F_PG_NOTIFY || object_id == EMITS_TEXT || object_id == EMITS_BYTES))
+    bool emits = access == OAT_FUNCTION_EXECUTE && (object_id == EMITS_TEXT || object_id == EMITS_BYTES);
+
+    if (emits || (access == OAT_FUNCTION_EXECUTE && (object_id == F_NEXTVAL || object_id == F_PG_NOTIFY)))
         wrote_without_xid = true;
+    /* A message that is not transactional reaches the readers of a logical slot even if its transaction is rolled back. */
+    if (emits && is_answered() && !RecoveryInProgress())
+        check_before();
     if (next_object_access)
         next_object_access(access, class_id, object_id, sub_id, arg);
 }
 
-/* A commit that got no answer is visible here, also after a restart, though no other server may have it. If the client retries with INSERT ... ON
- * CONFLICT DO NOTHING, the retry changes nothing, yet its success would acknowledge the first write. So such a statement counts as a write. One that
- * changed rows without a transaction id has written to a foreign table, whose server commits before we could refuse. */
 static void on_finish(QueryDesc *query)
 {
-    if (query->plannedstmt->hasModifyingCTE ||
-        (query->operation != CMD_SELECT && (query->estate->es_processed == 0 || guard_partner_required())))
+    if (query->plannedstmt->hasModifyingCTE)
         wrote_without_xid = true;
+    else if (query->operation != CMD_SELECT)
+        note_rows_written(query->estate->es_processed);
     (next_finish ? next_finish : standard_ExecutorFinish)(query);
 }
 

@@ -98,7 +98,7 @@ class CommitTest(unittest.TestCase):
     def test_a_write_that_changes_nothing_is_refused(self):
         """It may be the second try of a commit that got no answer, which the service's primary lacks."""
         for statement in ("INSERT INTO t SELECT 1 WHERE false", "DELETE FROM t WHERE i = -1", "WITH d AS (DELETE FROM t WHERE i = -1) SELECT 1",
-                          "CREATE TABLE IF NOT EXISTS t ()", "DROP TABLE IF EXISTS gone"):
+                          "CREATE TABLE IF NOT EXISTS t ()", "DROP TABLE IF EXISTS gone", "COPY t FROM PROGRAM 'echo 7' WHERE false"):
             with self.subTest(statement):
                 self.refused(statement)
 
@@ -119,6 +119,9 @@ class CommitTest(unittest.TestCase):
             execute(connection, "NOTIFY c")
         execute(connection, "SELECT 1")
         connection.close()
+
+    def test_a_logical_message_is_refused_before_it_is_in_the_wal(self):
+        self.refused("BEGIN; SELECT pg_logical_emit_message(false, 'outbox', 'x'); ROLLBACK")
 
     def test_a_transaction_block_is_refused_at_its_commit_and_rolled_back(self):
         before = self.rows()

@@ -110,6 +110,10 @@ class PartnerTest(unittest.TestCase):
         self.unanswered(client)
         wait_until(lambda: not self.primary.sql("SELECT 1 FROM pg_stat_activity WHERE pid = %s", client.pid), "its session is gone")
         self.unanswered(self.committed("COMMIT PREPARED 'p'"))
+        self.unanswered(self.client("COMMIT PREPARED 'p'"))  # "does not exist" would confirm the first try
+
+    def test_an_unknown_prepared_transaction_is_still_an_error(self):
+        self.assertEqual(self.client("COMMIT PREPARED 'none'").read_until_ready(), "EZ")
 
     def test_a_new_connection_confirms_nothing_before_the_next_renewal(self):
         before = self.primary.status()
