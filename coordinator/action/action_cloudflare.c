@@ -6,7 +6,7 @@
  * Cloudflare refuses to create twice.
  *
  * The address record is edited in place, so that its proxy setting and other tools' state stay. Any error ends the attempt. The next attempt reads again, so a
- * lost answer does no harm. A check reads the same records and sends no batch. */
+ * lost answer does no harm. A check reads the zone and the same records, and sends no batch. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +23,8 @@
 #include "io/url.h"
 
 #define REQUEST_MS 4000u
-#define CHECK_PAUSE_US 3000000
+#define CHECK_PAUSE_US 4500000 /* a check takes three requests */
+#define REPEAT_PAUSE_US 3000000
 #define LOOK_MS 100u
 #define ANSWER_MAX_BYTES 65536
 #define AUTOMATIC 1    /* the only ttl that a proxied record may have */
@@ -82,8 +83,8 @@ static const struct field fields[] = {
 };
 static const struct record record = RECORD("cloudflare", fields);
 
-/* The sentinel is read first: it protects only what is read after it. */
-enum phase { READ_MARK, READ_ADDRESS, CHANGE };
+/* The sentinel is read first: it protects only what is read after it. Only a check and a check drill read the zone. */
+enum phase { READ_ZONE, READ_MARK, READ_ADDRESS, CHANGE };
 
 struct cloudflare_step {
     struct attempt *a;
@@ -148,6 +149,8 @@ static void see_address(struct cloudflare_step *c, const struct json_t *found)
         return;
     c->proxied = c->proxied || json_look_bool(found, "proxied");
     c->locked = c->locked || json_look_bool(json_look(found, "meta"), "read_only");
+    if (step_sentinel_only(c->a)) /* a drill leaves every address as it is */
+        return;
     if (text_is(type, c->type) && c->kept[0] == '\0' && !step_removes(c->a)) {
         text_set(c->kept, sizeof c->kept, "%s", json_look_text(found, "id"));
         c->wrong = c->wrong || !text_is(json_look_text(found, "content"), c->address) ||
@@ -268,12 +271,14 @@ static void next(struct cloudflare_step *c, enum phase phase)
                                     .timeout_ms = left_ms < most_ms ? left_ms : most_ms,
                                     .response_bytes_max = ANSWER_MAX_BYTES,
                                     .fresh_connection = phase == CHANGE }; /* or libcurl might send it twice */
-    int length = snprintf(url, sizeof url, "%s/zones/%s/dns_records", c->keys->endpoint, c->keys->zone);
+    int length = snprintf(url, sizeof url, "%s/zones/%s", c->keys->endpoint, c->keys->zone);
 
     ASSERT(!c->a->checks || phase != CHANGE);
     c->phase = phase;
-    (void)snprintf(url + length, sizeof url - (size_t)length, phase == CHANGE ? "/batch" : "?per_page=%d&name=%s",
-                   RECORDS_MAX, phase == READ_MARK ? c->mark_name : c->name);
+    if (phase != READ_ZONE)
+        (void)snprintf(url + length, sizeof url - (size_t)length,
+                       phase == CHANGE ? "/dns_records/batch" : "/dns_records?per_page=%d&name=%s", RECORDS_MAX,
+                       phase == READ_MARK ? c->mark_name : c->name);
     step_waits(c->a, "Cloudflare to %s", phase == CHANGE ? "take the change" : "list the records");
     step_http(c->a, &request, on_answer);
     free(body);
@@ -309,6 +314,31 @@ static void on_refused(struct cloudflare_step *c, int status_code, const struct 
     step_end_failed(c->a, "Cloudflare answers %s", said);
 }
 
+/* Cloudflare gives an internationalized name in Unicode, and ours is in Punycode. Such names are not compared. */
+static bool zone_holds(const char *zone, const char *name)
+{
+    for (const char *at = zone; at != NULL && *at != '\0'; at++)
+        if ((unsigned char)*at >= 0x80)
+            return strstr(name, "xn--") != NULL;
+    while (!text_is(zone, name) && strchr(name, '.') != NULL)
+        name = strchr(name, '.') + 1;
+    return text_is(zone, name);
+}
+
+/* A zone of the right name in another account takes every change, but no client sees it. */
+static void on_zone(struct cloudflare_step *c, const struct json_t *zone)
+{
+    const char *status = json_look_text(zone, "status");
+
+    if (!zone_holds(json_look_text(zone, "name"), c->name))
+        step_end_failed(c->a, "`zone` is another domain's: correct it");
+    else if (!text_is(status, "active"))
+        step_end_failed(c->a, "the zone is %s, so clients may not see it: correct `zone`, or the domain's name servers",
+                        TEXT_SHORT(status != NULL ? status : "not active", 30));
+    else
+        next(c, READ_MARK);
+}
+
 static void on_list(struct cloudflare_step *c, const struct json_t *answer)
 {
     struct error why = ERROR_NONE;
@@ -325,7 +355,7 @@ static void on_list(struct cloudflare_step *c, const struct json_t *answer)
     else if (c->phase == READ_ADDRESS && c->ours && c->kept[0] != '\0' && !c->wrong)
         end_ok(c, " (it was so already)");
     else
-        next(c, c->phase == READ_MARK && !step_sentinel_only(c->a) ? READ_ADDRESS : CHANGE);
+        next(c, c->phase == READ_MARK ? READ_ADDRESS : CHANGE);
 }
 
 /* Cloudflare appends the zone's name to a name that is not in the zone. */
@@ -352,6 +382,8 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
         on_refused(c, response->status_code, answer);
     else if (c->phase == CHANGE)
         on_changed(c, answer);
+    else if (c->phase == READ_ZONE)
+        on_zone(c, json_look(answer, "result"));
     else
         on_list(c, answer);
     json_free(answer);
@@ -379,7 +411,7 @@ static void begin_now(struct attempt *a)
         take_token(c, &err) != STATUS_OK)
         step_end_failed(a, "%s", err.text);
     else
-        next(c, READ_MARK);
+        next(c, a->checks || step_sentinel_only(a) ? READ_ZONE : READ_MARK);
 }
 
 /* Cloudflare takes 1200 requests of a user in five minutes, and then none for five minutes. The checks of two hosts leave two thirds to the steps. */
@@ -405,7 +437,7 @@ static void begin(struct attempt *a)
     if (a->number <= TAKEOVER_ATTEMPTS || line->refusal[0] == '\0') {
         begin_now(a);
     } else if (clock_now_us() >= line->repeat_us) {
-        line->repeat_us = clock_now_us() + CHECK_PAUSE_US;
+        line->repeat_us = clock_now_us() + REPEAT_PAUSE_US;
         begin_now(a);
     } else if (step_left_ms(a) > REQUEST_MS) {
         step_waits(a, "its turn, since Cloudflare refuses this node's requests");

@@ -25,6 +25,7 @@ class Refused(Exception):
 class Zone:
     def __init__(self) -> None:
         self.id = uuid.uuid4().hex
+        self.name, self.status = "example.org", "active"
         self.records: dict[str, dict[str, object]] = {}
         self.lock = threading.Lock()
         self.batches: list[dict[str, object]] = []
@@ -104,7 +105,9 @@ class Handler(BaseHTTPRequestHandler):
             zone = self.server.zones.get(parts[1])
             if zone is None:
                 raise Refused(7003, f"Could not route to {where.path}, perhaps your object identifier is invalid?", 404)
-            if parts[2:] == ["dns_records", "batch"]:
+            if not parts[2:]:
+                result = {"id": zone.id, "name": zone.name, "status": zone.status}
+            elif parts[2:] == ["dns_records", "batch"]:
                 zone.before_batch()
                 with zone.lock:
                     zone.batches.append(json.loads(body))

@@ -94,7 +94,7 @@ class Cloudflare(unittest.TestCase):
     def test_the_checks_of_many_services_leave_most_of_the_rate_limit_to_the_steps(self) -> None:
         before = time.monotonic()
         with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53", DEADLINE_MS="8000"):  # the last one waits for longer than that
-            self.assertEqual(self.point_at("site-b", 5, steps=4), (True, "\n".join(["nothing is in the way"] * 4)))
+            self.assertEqual(self.point_at("site-b", 5, steps=3), (True, "\n".join(["nothing is in the way"] * 3)))
         self.assertGreater(time.monotonic() - before, 8.9)
 
     def test_steps_that_keep_being_refused_take_turns(self) -> None:
@@ -111,12 +111,13 @@ class Cloudflare(unittest.TestCase):
 
     def test_a_check_writes_the_sentinel_alone(self) -> None:
         self.assertTrue(self.point_at("site-a", 4)[0])
+        self.make(type="AAAA", content="100::")
         with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-a"):
             for _ in range(2):
                 self.assertEqual(self.point_at("site-b", 5), (True, "this host could write the sentinel of app.example.org"))
             self.assertFalse(self.point_at("site-b", 5, token="wrong")[0])
             self.assertFalse(self.point_at("site-b", 3)[0])
-        self.assertEqual(self.there(), (["192.0.2.1"], ['"epoch=4 service=app site=site-a"']))
+        self.assertEqual(self.there(), (["192.0.2.1", "100::"], ['"epoch=4 service=app site=site-a"']))
 
     def test_a_newer_epoch_moves_the_name_and_an_older_one_is_refused(self) -> None:
         self.assertEqual(self.point_at("site-b", 5), (True, "app.example.org is 192.0.2.2 at Cloudflare, epoch 5"))
@@ -147,6 +148,27 @@ class Cloudflare(unittest.TestCase):
         self.zone.records[self.make(type="AAAA", content="100::")]["meta"] = {"read_only": True}
         with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
             self.assertIn("has a read-only record", self.point_at("site-b", 2)[1])
+
+    @mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53")
+    def test_the_check_finds_a_zone_that_no_client_asks(self) -> None:
+        self.zone.status = "pending"
+        seen = self.official.zones.get(zone_id=self.zone.id)
+        self.assertEqual((seen.name, seen.status), ("example.org", "pending"))
+        self.assertIn("the zone is pending", self.point_at("site-b", 2)[1])
+        self.zone.status = "active"
+        for self.zone.name, passes in (("ample.org", False), ("example.com", False), (NAME, True)):
+            self.assertEqual(self.point_at("site-b", 2)[0], passes, self.zone.name)
+        self.zone.name = "bücher.example"
+        self.assertTrue(*self.point_at("site-b", 2, name="app.xn--bcher-kva.example"))
+
+    @mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-a")
+    def test_a_check_drill_finds_the_same(self) -> None:
+        record = self.make(type="AAAA", content="100::")
+        self.assertTrue(*self.point_at("site-b", 2))
+        self.zone.records[record]["meta"] = {"read_only": True}
+        self.assertIn("has a read-only record", self.point_at("site-b", 2)[1])
+        self.zone.status = "moved"
+        self.assertIn("the zone is moved", self.point_at("site-b", 2)[1])
 
     def test_a_change_in_the_zone_of_another_domain_is_no_success(self) -> None:
         post = self.zone.post
