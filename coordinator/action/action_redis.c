@@ -24,6 +24,7 @@ enum redis_command {
     REDIS_FOLLOWS,
     REDIS_SELECT,
     REDIS_HAS_COPY,
+    REDIS_STALE_HAS_COPY,
     REDIS_MAY_FLUSH,
     REDIS_MAY_REPLICATE,
     REDIS_COMMAND_COUNT
@@ -79,6 +80,7 @@ static const struct {
     [REDIS_CAUGHT_UP] = { "master_link_status:up", .words = { "EVAL", CAUGHT_UP, "0" } },
     [REDIS_SELECT] = { "SELECT", { "EVAL", NO_CLUSTER "return redis.call('SELECT', ARGV[1])", "0" }, REDIS_MAY_FLUSH },
     [REDIS_HAS_COPY] = { "INFO", { "EVAL", NO_CLUSTER HAS_COPY, "0" }, REDIS_MAY_REPLICATE },
+    [REDIS_STALE_HAS_COPY] = { "INFO", .words = { "EVAL", AT_STALE HAS_COPY, "0" } },
     [REDIS_MAY_FLUSH] = { "SELECT, and the right to FLUSHDB", .words = { "EVAL", MAY("'FLUSHDB'"), "0" } },
     [REDIS_MAY_REPLICATE] = { "INFO, and the right to REPLICAOF",
                               .words = { "EVAL", READS_INFO MAY("'REPLICAOF','NO','ONE'"), "0" } },
@@ -234,6 +236,15 @@ static void on_emptiness(struct attempt *a, struct redis_keys *keys, const char 
     ask(a);
 }
 
+/* With replica-serve-stale-data no, a replica answers next to nothing once its primary has died. A drill does not count that: see check_of_role(). */
+static bool waits_for_promotion(const struct attempt *a, const char *error)
+{
+    enum redis_command command = ((const struct redis_keys *)a->with)->command;
+
+    return a->step == STEP_CHECK_STEP && command != REDIS_LEADS && command != REDIS_STALE_HAS_COPY &&
+           strstr(error, "MASTERDOWN") != NULL;
+}
+
 static void on_ended(struct attempt *a, const struct error *err)
 {
     struct redis_keys *keys = a->with; /* the attempt's own copy */
@@ -244,6 +255,9 @@ static void on_ended(struct attempt *a, const struct error *err)
                         keys->login);
     } else if (keys->command == REDIS_NOT_EMPTY || keys->command == REDIS_STALE_NOT_EMPTY) {
         on_emptiness(a, keys, err != NULL ? err->text : NULL);
+    } else if (err != NULL && waits_for_promotion(a, err->text)) {
+        keys->command = REDIS_STALE_HAS_COPY;
+        ask(a);
     } else if (err != NULL) {
         step_end_failed(a, "%s", err->text);
     } else if (redis_commands[keys->command].then == REDIS_PROMOTE) {

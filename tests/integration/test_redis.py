@@ -110,6 +110,11 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
             with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
                 self.wait(lambda: "does not reach its primary" in self.do("promote", self.url(self.replica))[1])
             self.assertTrue(self.do("promote", self.url(self.replica))[0])  # in a drill, whose score may stop a failover
+            self.assertEqual(self.ask(self.replica, "CONFIG", "SET", "replica-serve-stale-data", "no"), "OK")
+            self.assertTrue(*self.do("promote", self.url(self.replica)))
+            empty = self.start(f"replicaof 127.0.0.1 {free_port()}")
+            self.assertEqual(self.ask(empty, "CONFIG", "SET", "replica-serve-stale-data", "no"), "OK")
+            self.assertIn("no link to its primary since its start", self.do("promote", self.url(empty))[1])
 
     def follow(self, port: int) -> tuple[bool, str]:
         secret = Path(self.directory.name) / "primary"
