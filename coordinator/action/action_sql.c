@@ -8,6 +8,7 @@
 
 #define CONNECT_TIMEOUT_MS 5000u
 #define AT_A_PRIMARY " target_session_attrs=primary" /* libpq uses the last of a repeated keyword */
+#define AT_A_STANDBY " target_session_attrs=prefer-standby"
 /* Without this the server goes on with the statement of an attempt that has ended, and commits it at any later time. */
 #define ENDS_WITH_US "-c client_connection_check_interval=100"
 
@@ -26,11 +27,12 @@ static const struct field fields[] = {
                   "user=NAME password=...`. Whoever may apply this file can run any statement as that role: give it "
                   "only the rights that the step needs."),
     FIELD(sql_keys, statement, "statement", TEXT, .required = true, .example = "SELECT count(*) FROM public.users",
-          .help = "One statement, whose answer has at most 32 rows: a longer one fails the attempt, "
-                  "even after the commit. It runs with the search path of its role. It must "
-                  "tolerate being run twice: `current_setting('coord.operation')` gives the number of the operation, "
-                  "and `coord.epoch`, `coord.service` and `coord.site` are set too. The statement is stored in the "
-                  "log, so it must hold no secret."),
+          .help =
+              "One statement, whose answer has at most 32 rows, 24 columns and 16 KiB: a larger one fails the attempt, "
+              "even after the commit. It runs with the search path of its role. It must "
+              "tolerate being run twice: `current_setting('coord.operation')` gives the number of the operation, "
+              "and `coord.epoch`, `coord.service` and `coord.site` are set too. The statement is stored in the "
+              "log, so it must hold no secret."),
     FIELD(sql_keys, expect, "expect", TEXT,
           .help = "What the first column of the first row must be, as psql shows it. Left out: any answer will do."),
 };
@@ -59,6 +61,12 @@ static void on_answer(struct attempt *a, const struct pg_result *result, const s
                     (clock_now_us() - a->t0_us) / 1000);
 }
 
+/* A login that was copied from the primary's host works until that site is lost. */
+static bool checks_for_standby(const struct attempt *a)
+{
+    return a->checks && a->settled && !step_is_isolated(a) && !text_equal(a->site_name, a->primary_name);
+}
+
 /* libpq's error is not passed on: it may quote the line, and a line that is no login may be some other secret. */
 static enum status login_read(const struct attempt *a, char *out, size_t capacity_bytes, struct error *err)
 {
@@ -66,7 +74,7 @@ static enum status login_read(const struct attempt *a, char *out, size_t capacit
     char where[200];
     struct error unsaid = ERROR_NONE;
 
-    text_set(where, sizeof where, "%s", a->checks ? "" : AT_A_PRIMARY);
+    text_set(where, sizeof where, "%s", !a->checks ? AT_A_PRIMARY : checks_for_standby(a) ? AT_A_STANDBY : "");
     if (step_is_isolated(a)) /* whichever server the login names */
         text_add(where, sizeof where, " hostaddr='' host=%s/run port=5432", a->local->drill_dir);
     if (step_secret(a->env->allowed, keys->login, NULL, out, capacity_bytes - strlen(where), err) != STATUS_OK)
@@ -94,7 +102,11 @@ static void begin(struct attempt *a)
         step_end_failed(a, "%s", err.text);
         return;
     }
-    if (a->checks) /* only test the login, which works at a standby too */
+    if (checks_for_standby(a))
+        *keys = (struct sql_keys){ .statement = "SELECT CASE WHEN NOT (" PG_IS_DIRECT_SQL ") THEN 'a pooler' WHEN "
+                                                "pg_catalog.pg_is_in_recovery() THEN 'a standby' ELSE 'a primary' END",
+                                   .expect = "a standby" };
+    else if (a->checks) /* only test the login, which works at a standby too */
         *keys = (struct sql_keys){ .statement = "SELECT CASE WHEN " PG_IS_DIRECT_SQL
                                                 " THEN 'PostgreSQL itself' ELSE 'a pooler' END",
                                    .expect = "PostgreSQL itself" };

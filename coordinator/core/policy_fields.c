@@ -169,7 +169,8 @@ static const struct field drills_fields[] = {
           .help = "No failover starts by itself while the last check's score is below this. Each finding costs 10 of "
                   "100 points."),
     FIELD(drills_config, backup_program, "backup_program", TEXT, .shape = &shape_program,
-          .help = "A program that the database hosts list. The last line of its output says when the newest backup "
+          .help = "A program that the database hosts list. Its last line, on standard output or standard error, says "
+                  "when the newest backup "
                   "ended, in seconds since 1970. Left out: the check does not look at backups."),
     FIELD(drills_config, backup_age_ms, "backup_age", DURATION, .max = 14 * 86400000, .fallback = "26h",
           .help = "The greatest age that the newest backup may have."),

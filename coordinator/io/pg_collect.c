@@ -78,7 +78,8 @@ static void add_error(struct pg_collect *c, const PGresult *part)
     if (state != NULL)
         (void)text_copy(c->result.sqlstate, sizeof c->result.sqlstate, state);
     first_line(line, sizeof line, primary != NULL ? primary : PQresultErrorMessage(part));
-    first_line(more, sizeof more, detail != NULL ? detail : "");
+    /* The detail of a violated constraint quotes the row, and an error may end up in the log and in a report. */
+    first_line(more, sizeof more, detail != NULL && (state == NULL || strncmp(state, "23", 2) != 0) ? detail : "");
     (void)error_set(&c->err, STATUS_FAILED, "%s%s%s [%s]", line, more[0] != '\0' ? ": " : "", more,
                     state != NULL ? state : "no SQLSTATE");
 }

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define YAML_BYTES_MAX (1024 * 1024) /* one file: 250 services with every number written out take 350 KiB */
+#define YAML_BYTES_MAX (1024 * 1024) /* one file: 250 plain services take 350 KiB */
 #define YAML_ERRORS_MAX 50           /* reported; the rest is counted */
 #define WITH_RECORD_MAX_BYTES 2048   /* the largest struct that a FIELD_WITH may describe */
 

@@ -68,6 +68,35 @@ void the_check_of_rfc2136_only_reads_and_finds_a_wrong_key(void **state)
     allowed_here.secret_count = count;
 }
 
+static void check_at_a_standby_site(struct exec *e, struct attempt *a)
+{
+    a->settled = true;
+    text(a->primary_name, sizeof a->primary_name, "site-a");
+    exec_check(e, a);
+}
+
+/* The login lists two servers, which may be the same. */
+static const struct step_result *check_login(const struct pg_server *first, const struct pg_server *second)
+{
+    char login[600];
+
+    text_set(login, sizeof login, "host=%s,%s port=%u,%u user=postgres dbname=coord", first->socket_dir,
+             second->socket_dir, (unsigned)first->port, (unsigned)second->port);
+    assert_int_equal(setenv("COORD_TEST_LOGIN", login, 1), 0);
+    return &run_alone(check_at_a_standby_site)->result;
+}
+
+void the_check_of_sql_finds_a_login_that_leads_to_the_primary(void **state)
+{
+    (void)state;
+    allowed_here.secrets[0] = (struct allowed_secret){ .name = "login", .from = "env:COORD_TEST_LOGIN" };
+    allowed_here.secret_count = 1;
+    takeover("sql", "{\"login\": \"login\", \"statement\": \"SELECT 1\"}");
+    assert_true(check_login(&standby, &standby)->ok);
+    assert_true(check_login(&primary, &standby)->ok);
+    assert_detail(check_login(&primary, &primary), "expected a standby, found a primary");
+}
+
 /* The probes ask only the primary's. */
 void the_check_of_http_finds_a_health_page_without_an_address(void **state)
 {

@@ -337,6 +337,7 @@ static void sql_runs_a_statement_at_the_new_primary_and_compares_its_answer(void
     sql_step(login, EXPECT("2", "SELECT said FROM public.moved WHERE false"), false, "expected 2, found no row");
     sql_step(login, EXPECT("2", "SELECT null"), false, "expected 2, found null");
     sql_step(login, SQL("SELECT * FROM gone"), false, "relation \"gone\" does not exist");
+    sql_step(login, SQL("INSERT INTO moved VALUES ('70', '')"), false, "\"moved_pkey\" [23505]"); /* not the row */
     /* The statement is the user's, and keeps the limits that the user has set. */
     assert_true(write_is_acknowledged(&standby, "ALTER ROLE ALL SET statement_timeout = '1h'"));
     sql_step(login, EXPECT("1h", "SHOW statement_timeout"), true, "1h as expected");
@@ -559,6 +560,7 @@ int main(void)
         cmocka_unit_test(sever_reports_the_frozen_position_and_its_gap),
         cmocka_unit_test(reconnect_lets_it_stream_again),
         cmocka_unit_test(sql_waits_for_a_primary),
+        cmocka_unit_test(the_check_of_sql_finds_a_login_that_leads_to_the_primary),
         cmocka_unit_test(a_switchover_waits_for_commits_that_were_not_written_yet),
         cmocka_unit_test(a_switchover_whose_checkpoint_hangs_leaves_the_server_running),
         cmocka_unit_test(fence_lists_what_is_proven),
