@@ -9,6 +9,7 @@
 #include "deploy/deploy_command.h"
 #include "io/clock.h"
 #include "io/http_client.h"
+#include "io/log.h"
 #include "io/secret.h"
 
 #define RESERVE_MS_MAX 100
@@ -286,6 +287,10 @@ static void on_program(void *ctx, const struct error *err)
     struct attempt *a = ctx;
 
     a->work->program = NULL;
+    if (err != NULL &&
+        err->status == STATUS_UNKNOWN) /* the attempt has been given up by now, so its result is not shown */
+        log_event(LOG_LEVEL_WARNING, "program_may_live_on", "service=%s step=%s error=%s", a->config.name, a->name,
+                  err->text);
     a->work->on_program(a, err);
 }
 
