@@ -949,6 +949,7 @@ components:
         operation: { $ref: "#/components/schemas/Operation" }
         proof: { type: [ string, "null" ], description: "why the old primary took no more writes; null: nothing was promoted" }
         lost_bytes: { type: [ integer, "null" ], description: "WAL that the old primary was seen to have written and the new one lacks; null: not known, or nothing was promoted" }
+        lost_at_least_bytes: { type: integer, description: "`lost_bytes`, or a lower bound where that is not known" }
         closed_since_ms: { type: integer, description: "from about when on clients could not write; 0: nothing was promoted, or the old primary did not enforce its lease" }
         closed_ms: { type: [ integer, "null" ], description: "for about how long clients could not write; null: no write was seen yet" }
         recovery_ms: { type: [ integer, "null" ], description: "from the same moment until all steps of `takeover` had succeeded; null: they have not" }

@@ -164,12 +164,15 @@ static void put_move(struct json_t *o, const struct state *s, const struct opera
     int64_t written_ms = step_end(op, STEP_CANARY);
     /* The end of a lease that was not enforced says nothing of when writes ended. */
     int64_t closed_ms = op->new_epoch != 0 && !op->unleased ? operation_closed_since(op) : 0;
+    bool loss_known;
+    int64_t lost_bytes = (int64_t)promotion_lost_bytes(op, &loss_known);
 
     json_put_int(o, "number", number_of(s, op->id));
     json_put(o, "chain", view_link(s, number_of(s, op->id)));
     json_put(o, "operation", api_view_operation(s, op, true, s->now_ms));
     json_put_text(o, "proof", op->new_epoch != 0 ? certificate_rows[op->certificate].why : NULL);
-    put_span(o, "lost_bytes", promotion_lost_bytes(op));
+    api_put_known(o, "lost_bytes", loss_known, lost_bytes);
+    json_put_int(o, "lost_at_least_bytes", lost_bytes);
     json_put_int(o, "closed_since_ms", closed_ms);
     put_span(o, "recovery_ms", operation_recovery_ms(op));
     put_span(o, "closed_ms", span(closed_ms, written_ms));

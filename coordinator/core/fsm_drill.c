@@ -114,7 +114,9 @@ void fsm_drill_operation_began(struct state *s, struct service *svc)
 static void judge_move(const struct state *s, struct service *svc)
 {
     const struct operation *op = &svc->operation;
-    int64_t recovery_ms = operation_recovery_ms(op), lost_bytes = promotion_lost_bytes(op);
+    int64_t recovery_ms = operation_recovery_ms(op);
+    bool known;
+    uint64_t lost_bytes = promotion_lost_bytes(op, &known);
     uint64_t allowed_bytes = op->kind == OPERATION_FAILOVER && !op->synchronous ? svc->config.max_lag_bytes : 0;
 
     if (recovery_ms < 0)
@@ -122,8 +124,8 @@ static void judge_move(const struct state *s, struct service *svc)
     if (svc->config.objective_ms != 0 && recovery_ms > svc->config.objective_ms)
         svc->drill.detail = phrase_of(PHRASE_TOO_SLOW, "%s\t%" PRId64 "\t%" PRIu32, state_site_name(s, op->to),
                                       recovery_ms, svc->config.objective_ms);
-    if (lost_bytes > 0 && (uint64_t)lost_bytes > allowed_bytes)
-        svc->drill.detail = phrase_of(PHRASE_LOST_WRITES, "%s\t%" PRId64 "\t%" PRIu64, state_site_name(s, op->to),
+    if (lost_bytes > allowed_bytes)
+        svc->drill.detail = phrase_of(PHRASE_LOST_WRITES, "%s\t%" PRIu64 "\t%" PRIu64, state_site_name(s, op->to),
                                       lost_bytes, allowed_bytes);
 }
 

@@ -201,16 +201,17 @@ static uint64_t unreplayed_bytes(const struct operation *op, uint64_t received_l
                : 0;
 }
 
-int64_t promotion_lost_bytes(const struct operation *op)
+uint64_t promotion_lost_bytes(const struct operation *op, bool *known)
 {
     const struct step_run *sever = operation_candidate(op, op->to);
-    bool known = false;
-    uint64_t bytes = sever != NULL && op->new_epoch != 0 && !op->synchronous ? promotion_lacks(op, sever, &known) : 0;
     /* An old primary has written its WAL itself. */
     bool was_standby = sever != NULL && sever->position.replayed_lsn != 0;
-    uint64_t unreplayed = was_standby ? unreplayed_bytes(op, sever->position.lsn) : 0;
+    uint64_t bytes = was_standby ? unreplayed_bytes(op, sever->position.lsn) : 0;
 
-    return known || op->synchronous ? (int64_t)(bytes + unreplayed) : -1;
+    *known = op->synchronous;
+    if (sever != NULL && op->new_epoch != 0 && !op->synchronous)
+        bytes += promotion_lacks(op, sever, known);
+    return bytes;
 }
 
 /* The old primary's node has told where its WAL ends, and the standby has received all of it. */

@@ -42,8 +42,8 @@ site_id promotion_candidate(const struct state *s, const struct operation *op, s
 /* How many bytes of the old primary's WAL the standby is known to lack. The primary's position is the one seen when the standby was severed, or the one that the
  * fence read, whichever is further; in a failover also that of another standby. `known` is false if there is neither, or if they show no loss and the old primary wrote on after them. */
 uint64_t promotion_lacks(const struct operation *op, const struct step_run *standby, bool *known);
-/* The WAL that a move has lost. -1: how far the old primary had come was never seen, or nothing was promoted. */
-int64_t promotion_lost_bytes(const struct operation *op);
+/* The WAL that a move has lost. If `known` is false, that is a lower bound: how far the old primary had come was never seen, or nothing was promoted. */
+uint64_t promotion_lost_bytes(const struct operation *op, bool *known);
 /* A move by hand must be undone: its target lacks more than the policy's lag and nobody has accepted that loss, or in a switchover lacks anything. */
 bool promotion_lacks_too_much(const struct state *s, const struct operation *op);
 /* The standby (may be NULL) may lack WAL of an old primary that may have written without a lease for longer than max_lag_seconds, and nobody has accepted that loss. */

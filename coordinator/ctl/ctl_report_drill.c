@@ -29,10 +29,12 @@ static struct ctl_text recovery_text(const struct json_t *move)
 
 static struct ctl_text lost_text(const struct json_t *move)
 {
-    int64_t bytes = ctl_number(move, "lost_bytes", -1);
+    int64_t bytes = ctl_number(move, "lost_bytes", -1), least_bytes = ctl_number(move, "lost_at_least_bytes", 0);
 
     if (!has_moved(move))
         return ctl_format("-");
+    if (bytes < 0 && least_bytes > 0)
+        return ctl_format("at least %s", ctl_report_size(least_bytes).text);
     if (bytes <= 0 && ctl_is(json_look(move, "operation"), "kind", "switchover"))
         return ctl_format("none");
     return bytes < 0 ? ctl_format("not known")

@@ -112,11 +112,14 @@ static void say_objectives(struct ctl_page *page, const struct json_t *record)
 static void say_lost(struct ctl_page *page, const struct json_t *record)
 {
     const char *from = ctl_word(operation_of(record), "from"), *to = ctl_word(operation_of(record), "to");
-    int64_t bytes = ctl_number(record, "lost_bytes", -1);
+    int64_t bytes = ctl_number(record, "lost_bytes", -1), least_bytes = ctl_number(record, "lost_at_least_bytes", 0);
 
     if (bytes < 0 && ctl_lists(operation_of(record), "overrides", "standby"))
         ctl_page_text(page, "Data lost: all that was written while %s was not the primary. No standby was promoted.",
                       to);
+    else if (bytes < 0 && least_bytes > 0)
+        ctl_page_text(page, "Data lost: at least %s of WAL that %s lacks. How much more is not known.",
+                      ctl_report_size(least_bytes).text, to);
     else if (bytes < 0)
         ctl_page_text(
             page, "Data lost: not known, since nobody saw how far %s had come, or its WAL and that of %s have parted.",

@@ -417,3 +417,18 @@ TEST_ON(a_proposal_whose_target_is_lost_names_another_site, struct core *k)
     assert_says(wait.way_out, "then coordctl promote site-c -s app");
     assert_accepted(core_abort(k) && core_start(k, OPERATION_PROMOTE, C, 0), k);
 }
+
+TEST_ON(a_loss_that_is_not_known_keeps_its_lower_bound, struct core *k)
+{
+    struct operation *op = core_operation(k);
+    struct position *severed;
+    bool known;
+
+    core_ready_to_promote(k);
+    severed = &op->runs[operation_candidate(op, B) - op->runs].position;
+    severed->gap_known = false;
+    severed->gap_bytes = 7;
+    assert_accepted(core_promote(k, B), k);
+    assert_int_equal(promotion_lost_bytes(op, &known), 7);
+    assert_false(known);
+}
