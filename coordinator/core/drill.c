@@ -65,7 +65,8 @@ bool drill_expects(const struct drill *d, enum operation_kind kind, site_id from
     if (d->phase == DRILL_AWAY)
         return kind == OPERATION_SWITCHOVER && from == d->away && to == d->home;
     return d->phase == DRILL_LEAVES && kind == (d->mode == DRILL_LOSS ? OPERATION_FAILOVER : OPERATION_SWITCHOVER) &&
-           from == d->home && (to == d->away || kind == OPERATION_FAILOVER); /* a failover chooses its target itself */
+           from == d->home &&
+           (to == d->away || kind == OPERATION_FAILOVER); /* a failover may take a standby that is ahead */
 }
 
 /* True if `no` has a gate; `why` then has the reason of the first. */
