@@ -474,7 +474,8 @@ static void judge_left_sites(const struct state *s, service_id service, struct a
             continue;
         api_way_out(out, "%s", phrase_say(why).text);
         api_say(out, API_WARNING,
-                "the application may still run at %s: the move skipped a step, or runbook %s was aborted",
+                "the application may still run at %s: the move skipped a step, the site wrote without a lease, or "
+                "runbook %s was aborted",
                 state_site_name(s, site), svc->config.on_leave);
     }
 }

@@ -84,6 +84,7 @@ static void note(struct state *s, service_id service, site_id site, uint32_t tim
     if (!view->rival)
         event_add(s, FACT_RIVAL, service, site, 0, "");
     view->rival = true;
+    svc->leave_due &= (uint8_t) ~(1u << site); /* `on_leave` may drop data there, so a person starts it */
     if (!view->stands_in && stands_in(s, svc, timeline)) {
         view->stands_in = true;
         mark_seen(&svc->mark, timeline);

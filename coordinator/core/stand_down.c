@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "core/partner.h"
+#include "core/rival.h"
 #include "core/verdict.h"
 
 bool stand_down_is(const struct service_config *config, const char *runbook)
@@ -52,14 +53,21 @@ bool stand_down_settled(const struct service *svc, site_id site)
            ((svc->leave_owed & (1u << site)) == 0 || svc->config.on_leave[0] == '\0');
 }
 
+/* Clients cannot use the primary, though no failover follows. A drill does not wait: its way home needs `on_leave`, and may end that outage. */
+static bool waits_for_repair(const struct service *svc)
+{
+    return svc->outage.unusable_ms != 0 && !drill_active(&svc->drill);
+}
+
 bool stand_down_pending(const struct state *s, service_id service, site_id site, struct phrase *why)
 {
     const struct service *svc = &s->services[service];
 
     if ((svc->leave_owed & (1u << site)) == 0 || service_config_runbook(&svc->config, svc->config.on_leave) == NULL)
         return false;
-    *why = phrase_of((svc->leave_due & (1u << site)) != 0 ? PHRASE_LEAVE_DUE : PHRASE_LEAVE_OWED, "%s\t%s\t%s",
-                     svc->config.on_leave, state_site_name(s, site), svc->config.name);
+    *why =
+        phrase_of((svc->leave_due & (1u << site)) != 0 && !waits_for_repair(svc) ? PHRASE_LEAVE_DUE : PHRASE_LEAVE_OWED,
+                  "%s\t%s\t%s", svc->config.on_leave, state_site_name(s, site), svc->config.name);
     return true;
 }
 
@@ -74,6 +82,8 @@ static bool start_at_one_of(const struct state *s, service_id service, uint8_t s
         site_id site = svc->config.sites[i].site;
 
         if ((sites & (1u << site)) == 0 || site == svc->primary || !service_site_heard(s, svc, site))
+            continue;
+        if (svc->views[site].rival) /* it may serve clients, or hold their latest data */
             continue;
         command_start(out, s, service, OPERATION_RUNBOOK, site);
         text_set(out->operation_start.runbook, NAME_MAX_BYTES, "%s", runbook);
@@ -90,7 +100,10 @@ bool stand_down_next(const struct state *s, service_id service, int64_t now_ms, 
     if (drill_active(&svc->drill) && (svc->drill.mode == DRILL_ISOLATED || svc->drill.phase != DRILL_AWAY))
         return false;
     /* While no primary serves, the next failover needs what runs at the other sites. */
-    if (!lease_live(&svc->lease) || verdict_accuses_primary(svc) || partner_blocks(svc))
+    if (!lease_live(&svc->lease) || verdict_accuses_primary(svc) || partner_blocks(svc) || waits_for_repair(svc))
+        return false;
+    /* After a time without a majority the lease looks live for one more ttl, though another site may be serving under broken glass. */
+    if (rival_primary_is_away(svc, now_ms))
         return false;
     if (start_at_one_of(s, service, svc->undo_owed, svc->config.on_abort, phrase_of(PHRASE_NOT_MOVED, ""), out))
         return true;

@@ -210,7 +210,7 @@ static void leave_and_begin_to_stand_down(struct core *k)
     core_expect_reason(k, "coordctl run leave --site site-a");
     assert_true(stand_down_settled(core_app(k), B) && !stand_down_settled(core_app(k), A));
     core_pass(k, SETTLE_MS);
-    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    assert_true(core_renew(k, true) && leader_does(k, COMMAND_OPERATION_START));
     assert_string_equal(core_operation(k)->runbook, "leave");
     assert_int_equal(core_operation(k)->to, A);
 }
@@ -382,6 +382,7 @@ TEST_ON(an_aborted_simulation_does_not_wait_for_a_standby_that_has_died, struct 
 
 static bool stands_down(struct core *k)
 {
+    core_app(k)->renewed_ms = k->now_ms;
     return stand_down_next(&k->state, APP, k->now_ms, &next);
 }
 
@@ -497,6 +498,13 @@ TEST_ON(a_site_stands_down_only_while_the_new_primary_serves_undisturbed, struct
     assert_refused(start_as(k, DRILL_SWITCHOVER, A, false), k);
     core_expect_reason(k, "`on_leave` has yet to run");
     assert_true(stands_down(k));
+    assert_false(stand_down_next(&k->state, APP, k->now_ms + 600000, &next)); /* no renewal in that time */
+    core_app(k)->views[A].rival = true;
+    assert_false(stands_down(k));
+    core_app(k)->views[A].rival = false;
+    core_app(k)->outage.unusable_ms = k->now_ms;
+    assert_false(stands_down(k));
+    core_app(k)->outage.unusable_ms = 0;
     core_app(k)->config.replication = REPLICATION_SYNC; /* and no standby confirms */
     assert_false(stands_down(k));
     core_app(k)->config.replication = REPLICATION_ASYNC;

@@ -106,6 +106,7 @@ static void abort_and_propose_the_undoing(struct core *k)
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
     fails_for_good(k, STEP_APP);
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
+    assert_accepted(core_renew(k, true), k);
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
     k->command = next;
 }
@@ -120,6 +121,7 @@ TEST_ON(an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary, struc
     assert_accepted(core_apply(k), k);
     fails_for_good(k, STEP_STOP);
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
+    assert_accepted(core_renew(k, true), k);
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
     assert_int_equal(core_app(k)->undo_aborted, 1u << B);
     abort_and_propose_the_undoing(k);

@@ -255,3 +255,12 @@ TEST_ON(apply_does_not_open_the_primary_beside_an_open_stand_in, struct core *k)
     glass_is_seen(k, 0);
     assert_accepted(core_configure(k, &shadow), k);
 }
+
+TEST_ON(a_person_decides_when_its_site_stands_down, struct core *k)
+{
+    core_app(k)->leave_owed = core_app(k)->leave_due = 1u << B;
+    b_reports(k, ROLE_PRIMARY, OBSTACLE_OPEN);
+    assert_true(is_rival(k));
+    assert_int_equal(core_app(k)->leave_due, 0);
+    assert_int_equal(core_app(k)->leave_owed, 1u << B);
+}
