@@ -94,9 +94,9 @@ void api_judge_drill(const struct state *s, service_id service, struct api_judge
                 state_site_name(s, svc->primary), real.summary);
         if (!operation_active(&svc->operation))
             api_way_out(out, "wait, or coordctl drill stop %s", svc->config.name);
-    } else if (out->health == API_OK && svc->drill.phase == DRILL_AWAY && svc->drill.scheduled && svc->drill.by_hand) {
+    } else if (out->health == API_OK && svc->drill.phase == DRILL_AWAY && svc->drill.stranded) {
         out->health = API_WARNING;
-        text_add(out->summary, sizeof out->summary, "; a scheduled drill has not moved the service back");
+        text_add(out->summary, sizeof out->summary, "; a drill has not moved the service back");
         api_way_out(out, "coordctl failback %s", svc->config.name);
     } else if (out->health == API_OK) {
         judge_schedule(svc, s->now_ms, out);

@@ -58,6 +58,12 @@ bool drill_moves_late(const struct service *svc, int64_t now_ms)
            time_is_up(&svc->drill, now_ms);
 }
 
+bool drill_leaves_into_outage(const struct service *svc)
+{
+    return svc->drill.scheduled && svc->drill.phase == DRILL_LEAVES && svc->operation.id == svc->drill.operation &&
+           svc->outage.lasts;
+}
+
 bool drill_expects(const struct drill *d, enum operation_kind kind, site_id from, site_id to)
 {
     if (d->operation != 0 || d->mode == DRILL_ISOLATED)

@@ -47,6 +47,7 @@ struct drill {
     site_id home, away;
     uint32_t soak_ms;       /* how long the service stays away */
     bool by_hand;           /* the service stays until an operator brings it home */
+    bool stranded;          /* nobody asked for by_hand: the drill could not go home by itself */
     bool scheduled;         /* the schedule began it, so nobody may be watching */
     bool owes_teardown;     /* a clone may exist at `away`; this outlives the end of the drill */
     uint8_t undone_count;   /* moves home */
@@ -84,6 +85,8 @@ site_id drill_failback_site(const struct service *svc, int64_t now_ms);
 bool drill_is_late(const struct drill *d, int64_t now_ms);
 /* By that time, a switchover of the drill is still preparing: an early step keeps failing. It must not stop the writes whenever that step succeeds. */
 bool drill_moves_late(const struct service *svc, int64_t now_ms);
+/* An outage has begun since the schedule began the drill's move out. A person may be at work on the primary, which that move would stop. */
+bool drill_leaves_into_outage(const struct service *svc);
 
 /* The drill's next operation is of this kind, from `from` to `to`. */
 bool drill_expects(const struct drill *d, enum operation_kind kind, site_id from, site_id to);

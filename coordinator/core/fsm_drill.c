@@ -2,6 +2,7 @@
 #include "core/fsm_internal.h"
 #include "core/partner.h"
 #include "core/promotion.h"
+#include "core/stand_down.h"
 #include "core/verdict.h"
 
 #include <inttypes.h>
@@ -216,6 +217,7 @@ static void part_ended(struct state *s, struct service *svc)
 
 static void wait_for_person(struct state *s, struct service *svc, enum fact why)
 {
+    svc->drill.stranded = svc->drill.stranded || !svc->drill.by_hand;
     svc->drill.by_hand = true;
     svc->drill.due_ms = DRILL_BY_HAND_MS;
     event_add(s, why, (service_id)(svc - s->services), svc->primary, svc->drill.id, "");
@@ -253,10 +255,23 @@ static void judge_stay(const struct state *s, struct service *svc)
         d->detail = phrase_of(PHRASE_UNHEALTHY_AWAY, "%s", state_site_name(s, d->away));
 }
 
+/* A person may have stopped the application, or be half way through a repair. The move home must not come at the moment when that work seems to end. */
+static bool is_disturbed(const struct service *svc)
+{
+    const struct operation *op = &svc->operation;
+    bool runs_own = op->state == OPERATION_WORKING && service_config_runbook(&svc->config, op->runbook) != NULL &&
+                    drill_part_of(op->runbook) == PART_NONE && !stand_down_is(&svc->config, op->runbook);
+
+    return svc->drill.phase == DRILL_AWAY && svc->drill.mode != DRILL_ISOLATED && !svc->drill.by_hand &&
+           (svc->paused || runs_own);
+}
+
 void fsm_drill_follow(struct state *s, struct service *svc)
 {
     judge_stay(s, svc);
     judge_wait_for_partner(s, svc);
+    if (is_disturbed(svc))
+        wait_for_person(s, svc, FACT_DRILL_DISTURBED);
     if (drill_is_late(&svc->drill, s->now_ms))
         wait_for_person(s, svc, FACT_DRILL_LATE);
 }

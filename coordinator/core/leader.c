@@ -469,6 +469,8 @@ static bool next_for_service(const struct leader *l, const struct state *s, serv
     case OPERATION_PREPARING:
         if (drill_moves_late(svc, now_ms))
             return undo(&svc->operation, out, phrase_of(PHRASE_HOUR_OVER, ""));
+        if (drill_leaves_into_outage(svc))
+            return undo(&svc->operation, out, phrase_of(PHRASE_OUTAGE_MEANWHILE, ""));
         return next_switchover_undone(l, s, service, out) || leader_steps_next(l, s, service, now_ms, out);
     case OPERATION_RUNNING:
         return next_promote(l, s, service, out) || next_give_up(l, s, service, out) ||

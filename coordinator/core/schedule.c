@@ -91,7 +91,8 @@ struct schedule_row schedule_row(const struct service *svc, unsigned row, int64_
         int64_t from_ms = r.due_ms - early_ms, planned_ms = svc->schedule.planned_ms[row];
 
         r.due_ms = next_hour(&svc->config.drills, from_ms > planned_ms ? from_ms : planned_ms);
-        r.automatic = now_ms < r.due_ms + HOUR_MS || (drill_active(&svc->drill) && svc->drill.scheduled);
+        r.automatic = now_ms < r.due_ms + HOUR_MS ||
+                      (drill_active(&svc->drill) && svc->drill.scheduled && svc->drill.mode == row);
     }
     r.overdue = now_ms > r.due_ms + (r.automatic ? SCHEDULE_DAY_MS : 0);
     return r;
@@ -137,7 +138,15 @@ static bool is_due(const struct service *svc, unsigned row, int64_t now_ms)
     return period_of(&svc->config.drills, row) != PERIOD_NEVER && now_ms >= schedule_row(svc, row, now_ms).due_ms;
 }
 
-/* A move has one hour and one attempt. After that it is overdue until a person has done it. */
+/* The primary may pass every probe while it refuses writes. A move would not help then, and would stop the server under whoever repairs it. */
+static bool is_in_trouble(const struct outage *outage, int64_t now_ms)
+{
+    return outage->lasts || outage->unusable_ms != 0 ||
+           (outage->id != 0 && now_ms - outage->ended_ms < SCHEDULE_QUIET_MS);
+}
+
+/* A move has one hour and one attempt. After that it is overdue until a person has done it. Only the last drill is remembered, so one that a person has
+ * begun in that hour may hide an attempt that failed. */
 static bool move_is_due(const struct service *svc, enum drill_mode mode, int64_t now_ms)
 {
     int64_t due_ms = schedule_row(svc, mode, now_ms).due_ms;
@@ -146,8 +155,10 @@ static bool move_is_due(const struct service *svc, enum drill_mode mode, int64_t
         return false;
     if (now_ms - svc->enforced_ms < SCHEDULE_QUIET_MS) /* whoever has just ended a pause is still at work */
         return false;
+    if (is_in_trouble(&svc->outage, now_ms))
+        return false;
     return moves_unattended(svc, mode) && is_due(svc, mode, now_ms) && now_ms < due_ms + HOUR_MS &&
-           (svc->drill.ended_ms < due_ms || svc->drill.phase == DRILL_PASSED);
+           (svc->drill.ended_ms < due_ms || (svc->drill.phase == DRILL_PASSED && svc->drill.scheduled));
 }
 
 bool schedule_move_is_due(const struct service *svc, int64_t now_ms)

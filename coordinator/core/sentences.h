@@ -95,6 +95,7 @@
     X(FACT_DRILL_STARTED, "drill_started", EVENT_OPERATION, "{service}: drill {operation} ({mode}) with {site}, by {who}[: {reason}]") \
     X(FACT_DRILL_AWAY, "drill_away", EVENT_OPERATION, "{service}: drill {operation}: {site} is the primary now; the next move is back to {home}") \
     X(FACT_DRILL_LATE, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because its way home is more than an hour late: coordctl failback {service}") \
+    X(FACT_DRILL_DISTURBED, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because a person has paused the service or begun a runbook: coordctl failback {service}") \
     X(FACT_DRILL_UNDONE, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because its way home was undone: coordctl failback {service}") \
     X(FACT_DRILL_PASSED, "drill_passed", EVENT_OPERATION, "{service}: drill {operation} {result}: {detail}") \
     X(FACT_DRILL_ENDED, "drill_ended", EVENT_ALARM, "{service}: drill {operation} {result}, and {site} is the primary: {detail}") \
@@ -241,6 +242,7 @@
     X(PHRASE_ONLY_OLD_ANSWERS, "only_old_answers", "{from} answers, and {to} does not") \
     X(PHRASE_IN_VAIN, "in_vain", "{site} still answers, and the operation has waited {seconds} s for {what}") \
     X(PHRASE_REFUSED_TOO_LONG, "refused_too_long", "writes were refused for {seconds} s, and the switchover was still waiting for {what}") \
+    X(PHRASE_OUTAGE_MEANWHILE, "outage_meanwhile", "an outage began while the move of the scheduled drill was being prepared") \
     X(PHRASE_HOUR_OVER, "hour_over", "the time of the scheduled drill is over, and its move is still being prepared") \
     X(PHRASE_NOT_PREPARED, "not_prepared", "{site} is not ready for it: {detail}") \
     X(PHRASE_FENCER_SILENT, "fencer_silent", "the node beside {site} does not answer") \

@@ -178,6 +178,7 @@ static void visit_drill(struct codec *c, struct drill *d)
     codec_site(c, &d->away);
     codec_u32(c, &d->soak_ms);
     codec_bool(c, &d->by_hand);
+    codec_bool(c, &d->stranded);
     codec_bool(c, &d->scheduled);
     codec_bool(c, &d->owes_teardown);
     codec_u64(c, &d->clone_node);

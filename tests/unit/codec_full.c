@@ -126,6 +126,7 @@ static void full_drill(struct drill *d)
     d->home = SITES_MAX - 1;
     d->away = 0;
     d->by_hand = true;
+    d->stranded = true;
     d->scheduled = true;
     END(d->who);
     END(d->reason);

@@ -18,7 +18,7 @@ TEST_ON(a_ready_pair_is_ok_and_needs_no_way_out, struct core *k)
 {
     assert_int_equal(judge(k)->health, API_OK);
     assert_string_equal(judge(k)->way_out, "");
-    core_app(k)->drill = (struct drill){ .phase = DRILL_AWAY, .scheduled = true, .by_hand = true };
+    core_app(k)->drill = (struct drill){ .phase = DRILL_AWAY, .stranded = true, .by_hand = true };
     assert_int_equal(judge(k)->health, API_WARNING);
     assert_string_equal(judge(k)->way_out, "coordctl failback app");
 }

@@ -192,6 +192,31 @@ TEST_ON(no_move_begins_just_after_a_pause, struct core *k)
     assert_true(checks_and_moves(k));
 }
 
+TEST_ON(no_move_begins_during_an_outage_or_just_after_it, struct core *k)
+{
+    struct outage *outage = &core_app(k)->outage;
+
+    serve(k, plan_move(k) - k->now_ms);
+    outage->unusable_ms = k->now_ms;
+    assert_false(schedule_move_is_due(core_app(k), k->now_ms));
+    *outage = (struct outage){ .id = 1, .lasts = true };
+    assert_false(schedule_move_is_due(core_app(k), k->now_ms));
+    *outage = (struct outage){ .id = 1, .ended_ms = k->now_ms };
+    serve(k, SCHEDULE_QUIET_MS - 60000);
+    assert_false(checks_and_moves(k));
+    serve(k, 60000);
+    assert_true(checks_and_moves(k));
+}
+
+TEST_ON(a_drill_by_hand_gives_a_move_no_second_attempt, struct core *k)
+{
+    serve(k, plan_move(k) - k->now_ms);
+    *drill(k) = (struct drill){ .id = 1, .mode = DRILL_ISOLATED, .phase = DRILL_PASSED, .ended_ms = k->now_ms };
+    assert_false(schedule_move_is_due(core_app(k), k->now_ms));
+    drill(k)->scheduled = true;
+    assert_true(schedule_move_is_due(core_app(k), k->now_ms));
+}
+
 TEST_ON(a_move_that_has_missed_its_hour_is_overdue_at_once, struct core *k)
 {
     int64_t end_ms = plan_move(k) + 3600000;
@@ -200,6 +225,8 @@ TEST_ON(a_move_that_has_missed_its_hour_is_overdue_at_once, struct core *k)
     assert_true(schedule_row(core_app(k), DRILL_SWITCHOVER, end_ms).overdue);
     assert_true(checks_and_moves(k));
     assert_false(schedule_row(core_app(k), DRILL_SWITCHOVER, end_ms).overdue);
+    drill(k)->mode = DRILL_ISOLATED; /* another drill is no excuse */
+    assert_true(schedule_row(core_app(k), DRILL_SWITCHOVER, end_ms).overdue);
 }
 
 /* A scheduled drill has left, and its way home is due. */
@@ -219,6 +246,7 @@ static void only_a_person_brings_it_home(struct core *k, const char *alarm)
 {
     assert_true(core_event_says(k, EVENT_ALARM, alarm));
     assert_int_equal(drill(k)->due_ms, DRILL_BY_HAND_MS);
+    assert_true(drill(k)->stranded);
     serve(k, drill(k)->soak_ms);
     assert_false(leader_does(k, COMMAND_OPERATION_START));
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, A, 0), k);
@@ -241,6 +269,37 @@ TEST_ON(a_way_home_that_is_late_waits_for_a_person, struct core *k)
     assert_false(drill_next(&k->state, APP, k->now_ms + DRILL_LATE_MS + 1, &next)); /* before any entry says so */
     serve(k, DRILL_LATE_MS + 1);
     only_a_person_brings_it_home(k, "an hour late: coordctl failback app");
+}
+
+TEST_ON(a_way_home_after_a_pause_waits_for_a_person, struct core *k)
+{
+    leave_on_schedule(k);
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_accepted(core_set(k, SERVICE_RESUME), k);
+    serve(k, 1); /* the lease is enforced again */
+    only_a_person_brings_it_home(k, "has paused the service or begun a runbook: coordctl failback app");
+}
+
+TEST_ON(so_does_one_after_a_runbook, struct core *k)
+{
+    static struct service_config config;
+
+    leave_on_schedule(k);
+    config = core_app(k)->config;
+    config.runbook_count = 1;
+    config.runbooks[0] = (struct runbook){ "restore", 1, { config.takeover[0] } };
+    assert_accepted(core_configure(k, &config) && run(k, "restore", B) && core_abort(k), k);
+    only_a_person_brings_it_home(k, "has paused the service or begun a runbook");
+}
+
+TEST_ON(a_move_that_still_prepares_when_an_outage_begins_is_undone, struct core *k)
+{
+    serve(k, plan_move(k) - k->now_ms);
+    assert_true(checks_and_moves(k) && leader_does(k, COMMAND_OPERATION_START));
+    assert_false(leader_does(k, COMMAND_OPERATION_ABORT));
+    core_app(k)->outage.lasts = true;
+    assert_true(leader_does(k, COMMAND_OPERATION_ABORT));
+    assert_int_equal(drill(k)->phase, DRILL_FAILED);
 }
 
 TEST_ON(a_move_that_still_prepares_after_its_time_is_undone, struct core *k)
@@ -400,6 +459,8 @@ TEST_ON(no_move_begins_within_a_day_after_a_real_failover, struct core *k)
     follow(k, B, A);
     assert_accepted(core_set(k, SERVICE_RESUME), k);
     assert_int_equal(core_app(k)->last_failover_ms, 0);
+    core_app(k)->views[B].opinions[0].canary = CANARY_WRITTEN; /* the outage ends */
+    serve(k, 1);
     serve(k, due_ms - k->now_ms);
     assert_false(checks_and_moves(k));
     serve(k, 2 * SCHEDULE_QUIET_MS);
