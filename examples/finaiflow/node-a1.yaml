@@ -25,7 +25,7 @@ local:
 programs:                      # the cluster may run only these programs on this host
   - { name: start-postgres, run: [ "/usr/bin/sudo", "-n", "/usr/bin/systemctl", "start", "postgresql@15-main" ] }
   - name: restore-files        # reads the bucket with this host's AWS role
-    run: [ "/usr/bin/aws", "s3", "sync", "s3://app-files-backup/", "/var/lib/app/files/" ]
+    run: [ "/srv/app/scripts/restore-files", "s3://app-files-backup/", "/var/lib/app/files" ]
     show_output: true          # `coordctl status` shows the program's progress
     environment: [ "AWS_DEFAULT_REGION=eu-central-1" ]
   - { name: newest-backup, run: [ "/srv/app/scripts/newest-backup" ], environment: [ "PGBACKREST_STANZA=app" ], show_output: true }
@@ -38,6 +38,7 @@ programs:                      # the cluster may run only these programs on this
   - name: restore-load
     run: [ "/srv/app/scripts/restore", "load", "/var/lib/postgresql/restore" ]
     environment: [ "PGBACKREST_STANZA=app", "PGDATABASE=app", "PGBIN=/usr/lib/postgresql/15/bin" ]
+    show_output: true
 kubernetes:                    # the Kubernetes cluster at this site
   - { name: production, config: /etc/coord/kubeconfig, manifests: /srv/app/k8s }
 secrets:                       # each file holds one line

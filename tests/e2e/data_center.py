@@ -80,6 +80,9 @@ class Plan:
         lab.until(lambda: self.redis("site-a", "SET", "session", "alice") == "OK", 30, "Redis at site-a")
         lab.until(lambda: self.redis("site-b", "GET", "session") == "alice", 30, "the session at both sites")
         dns.run("aws s3 mb s3://app-files-backup && echo contract | aws s3 cp - s3://app-files-backup/tenant-1/contract.txt")
+        dns.run("echo backup | aws s3 cp - s3://app-files-backup/edited.txt")
+        (self.place / "files").mkdir()
+        (self.place / "files/edited.txt").write_text("newer\n", encoding="utf-8")
         production = self.place / "k8s/overlays/production"
         for name in ("api", "celery-worker"):
             (production / f"{name}.yaml").write_text(DEPLOYMENT.format(name), encoding="utf-8")
@@ -87,8 +90,8 @@ class Plan:
         shutil.copytree(production, production.with_name("drill"))
         for name, text in MANIFESTS.items():
             (self.place / "k8s" / name).write_text(text, encoding="utf-8")
-        shutil.copy(lab.source / PLAN / "restore", self.place)
-        shutil.copy(lab.source / PLAN / "newest-backup", self.place)
+        for script in ("restore", "restore-files", "newest-backup"):
+            shutil.copy(lab.source / PLAN / script, self.place)
         self.write_program("register-webhooks", 'echo "$COORD_SITE" >>webhooks')
         self.write_program("integration-tests", f"curl -sf http://{lab.b.address}:{APPLICATION_PORT}/count")
         subprocess.run(["chown", "-R", postgres.USER, str(self.place)], check=True)
@@ -123,7 +126,7 @@ class Plan:
         """What the example's node file lists; only the addresses, and where things lie on a host, are this lab's."""
         lab, node = self.lab, self.lab.node(site)
         example = yaml.safe_load((lab.source / PLAN / f"node-{node.name}.yaml").read_text(encoding="utf-8"))
-        programs = {"restore-files": [str(environment() / "aws"), "s3", "sync", "s3://app-files-backup/", f"{self.place}/files"],
+        programs = {"restore-files": [str(self.place / "restore-files"), "s3://app-files-backup/", f"{self.place}/files"],
                     **{f"restore-{word}": [str(self.place / "restore"), word, f"{self.place}/restored"] for word in ("fetch", "load")},
                     **{name: [str(self.place / name)] for name in ("register-webhooks", "integration-tests", "newest-backup")}}
         secrets = {f"redis-{other}": redis.url(lab, other) for other in ("site-a", "site-b")}
@@ -132,7 +135,7 @@ class Plan:
                    "mail": f"smtp://127.0.0.1:{self.mail.port}", "chat": self.receivers.secret("plain"), "pager": self.receivers.secret("pagerduty"),
                    "status-page": self.receivers.secret("statuspage")}
         ours = [f"PGBIN={postgres.BIN}", f"PGHOST={lab.server('site-b').run_dir}", f"PGPORT={postgres.PORT}", f"PGBACKREST_CONFIG={self.place}/pgbackrest.conf",
-                f"AWS_ENDPOINT_URL=http://{lab.dns.address}:{lab.dns.port}", "AWS_ACCESS_KEY_ID=x", "AWS_SECRET_ACCESS_KEY=x"]
+                f"PATH={environment()}:/usr/bin:/bin", f"AWS_ENDPOINT_URL=http://{lab.dns.address}:{lab.dns.port}", "AWS_ACCESS_KEY_ID=x", "AWS_SECRET_ACCESS_KEY=x"]
         config = yaml.safe_load(node.config_file.read_text(encoding="utf-8"))
         if "programs" in example:
             config["programs"] += [{**one, "run": programs[one["name"]], "environment": [line for line in one.get("environment", []) if "PGBIN" not in line] + ours}
@@ -189,6 +192,7 @@ class Plan:
         stage.expect(lab.dns.addresses() == [lab.b.address], "the name leads to site-b")
         stage.expect(self.redis("site-b", "GET", "session") == "alice" and self.redis("site-b", "SET", "session", "bob") == "OK", "sessions are there, and Redis takes writes")
         stage.expect((self.place / "files/tenant-1/contract.txt").read_text(encoding="utf-8") == "contract\n", "the files are there")
+        stage.expect((self.place / "files/edited.txt").read_text(encoding="utf-8") == "newer\n", "a file that is newer than its backup is kept")
         stage.expect((self.place / "webhooks").read_text(encoding="utf-8") == "site-b\n", "the webhooks were registered once, for site-b")
         deployed = {name: self.kubernetes.get("finaiflow", "deployments", name)["spec"]["replicas"] for name in ("api", "celery-worker")}
         stage.expect(deployed == {"api": 2, "celery-worker": 2}, "API and workers run in the Kubernetes cluster of site-b")
