@@ -120,7 +120,10 @@ void prober_on_state(struct prober *p)
 
 const struct sight *prober_sight(const struct prober *p, service_id service, site_id site)
 {
-    return p->targets[service][site] != NULL ? target_sight(p->targets[service][site]) : NULL;
+    const struct target *t = p->targets[service][site];
+
+    return t != NULL && target_is_current(t, &p->config.state(p->config.ctx)->services[service]) ? target_sight(t)
+                                                                                                 : NULL;
 }
 
 const char *prober_blind(const struct prober *p, service_id service, site_id site)

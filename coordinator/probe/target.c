@@ -78,9 +78,7 @@ static const char *site_name(const struct target *t)
     return state_site_name(state_of(t), t->sight.site);
 }
 
-/* Does the service still have the place that the probes were made for? The prober closes a target only some time after the entry was applied, and
- * timers and answers come in between. */
-static bool is_current(const struct target *t, const struct service *svc)
+bool target_is_current(const struct target *t, const struct service *svc)
 {
     const struct site_config *place = svc->present ? service_config_site(&svc->config, t->sight.site) : NULL;
 
@@ -249,7 +247,7 @@ static void on_look(void *ctx, const struct probe_result *result)
 
     free(ctx);
     t->open[begun.look]--;
-    if (result == NULL || t->closing || !is_current(t, svc))
+    if (result == NULL || t->closing || !target_is_current(t, svc))
         return;
     if (ok && (begun.look == LOOK_READ_FRESH || begun.look == LOOK_READ_PERSISTENT))
         config->on_read(config->ctx, t->service, t->sight.site, result->view.instance);
@@ -447,7 +445,7 @@ static void on_turn(uv_timer_t *timer)
     const struct state *s = state_of(t);
     const struct service *svc = &s->services[t->service];
 
-    if (!is_current(t, svc))
+    if (!target_is_current(t, svc))
         return; /* prober_on_state() is about to close it */
     locate_begin(t);
     if (fresh_due(t, svc))
@@ -522,7 +520,7 @@ bool target_follows(struct target *t, const struct service *svc)
 {
     uint32_t interval_ms = svc->config.timing.probe_interval_ms;
 
-    if (!is_current(t, svc))
+    if (!target_is_current(t, svc))
         return false;
     if (interval_ms != t->interval_ms)
         start_turns(t, interval_ms);

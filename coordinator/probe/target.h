@@ -24,6 +24,9 @@ struct target *target_open(const struct target_owner *owner, struct sight_shared
                            site_id site);
 void target_close(struct target *t);
 
+/* Does the service still have the place that the probes were made for? The prober closes a target only some time after the entry was applied, and
+ * timers and answers come in between. */
+bool target_is_current(const struct target *t, const struct service *svc);
 /* The configuration changed. True: the target still matches it, and has taken over its interval. False: the target must be replaced. */
 bool target_follows(struct target *t, const struct service *svc);
 /* The service has another primary: forgets the looks that are made only at a primary. */

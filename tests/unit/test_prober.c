@@ -138,6 +138,7 @@ TEST(a_service_that_is_gone_is_not_looked_at_before_the_prober_is_told)
     (void)text_copy(svc->config.name, NAME_MAX_BYTES, "other");
     answer(probe_of(0, LOOK_CANARY), PROBE_OK, NULL);
     assert_int_equal(w->acknowledged_count, 0); /* that was a write to the earlier service */
+    assert_null(prober_sight(w->prober, 0, 0));
 }
 
 TEST(a_service_of_another_name_in_the_same_place_is_another_service)
