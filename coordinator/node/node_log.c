@@ -54,22 +54,24 @@ static void forget_removed_services(struct node *n)
     n->config_version = n->state->config_version;
 }
 
-/* An answer at a former address must not earn a server the first lease. `n->config_version` is still the version before. */
-static void forget_former_addresses(struct node *n)
+/* An answer at a former address must not earn a server the first lease. `n->config_version` is still the version before. A snapshot does not
+ * show whether an address has changed, if another node has found the new one meanwhile. */
+static void forget_former_addresses(struct node *n, bool by_snapshot)
 {
     site_id site = n->config_version != n->state->config_version ? node_site(n) : SITE_NONE;
 
     for (unsigned i = 0; site < SITES_MAX && i < n->state->service_end; i++) {
         const struct service *svc = &n->state->services[i];
+        uint64_t changed_version = by_snapshot ? svc->config_version : svc->views[site].unseen_version;
 
-        if (svc->present && svc->primary == SITE_NONE && svc->views[site].unseen_version > n->config_version)
+        if (svc->present && svc->primary == SITE_NONE && changed_version > n->config_version)
             identity_forget_address(&n->holder.services[i].identity);
     }
 }
 
-static void state_changed(struct node *n)
+static void state_changed(struct node *n, bool by_snapshot)
 {
-    forget_former_addresses(n);
+    forget_former_addresses(n, by_snapshot);
     forget_removed_services(n);
     leader_applied(&n->leader, n->state);
     node_wake(n);
@@ -104,7 +106,7 @@ static size_t apply(void *ctx, uint64_t index, uint64_t term, const uint8_t *byt
         used = 0;
     if (n->ports.applied != NULL)
         n->ports.applied(n->ports.ctx, index, c, out, used);
-    state_changed(n);
+    state_changed(n, false);
     log_events(n);
     return used;
 }
@@ -168,7 +170,7 @@ static enum status restore(void *ctx, uint64_t index, uint64_t term, const uint8
     n->events_seen = next->events.last_number;
     if (n->ports.restored != NULL)
         n->ports.restored(n->ports.ctx);
-    state_changed(n);
+    state_changed(n, true);
     return STATUS_OK;
 }
 

@@ -338,6 +338,23 @@ TEST_ON(a_service_inherits_nothing_from_the_one_that_had_its_place, struct core 
     free(n.state);
 }
 
+TEST_ON(after_a_snapshot_a_server_must_be_found_at_its_address_anew, struct core *k)
+{
+    static struct node n = { .config.self = NODE_A, .ports.wake = wake };
+    struct identity *id = &n.holder.services[APP].identity;
+
+    core_app(k)->primary = SITE_NONE;
+    install(&n, &k->state);
+    id->match = IDENTITY_SAME;
+    k->state.config_version++; /* of another service */
+    install(&n, &k->state);
+    assert_int_equal(id->match, IDENTITY_SAME);
+    core_app(k)->config_version = ++k->state.config_version;
+    install(&n, &k->state);
+    assert_int_equal(id->match, IDENTITY_UNKNOWN);
+    free(n.state);
+}
+
 static int64_t one_us(void *ctx)
 {
     (void)ctx;
