@@ -335,10 +335,17 @@ static void is_old(void *ctx, service_id service, enum rejoin_scope scope)
         node_server_is_old(&d->node, service, false, 0); /* a person makes it a standby, or there is none */
         return;
     }
-    if (rejoiner_is_busy(guard->rejoiner)) /* since before the service was removed and added again */
-        node_server_is_old(&d->node, service, false, 0);
-    else
+    if (!rejoiner_is_busy(guard->rejoiner)) {
         rejoiner_look(guard->rejoiner, scope);
+        return;
+    }
+    /* Since before the service was removed and added again. Its primary may be gone, so a person can end it. */
+    if (scope == REJOIN_ORDERED) {
+        log_event(LOG_LEVEL_ERROR, "rejoin_failed", "service=%s reason=%s fix=%s", service_name(d, service),
+                  "an earlier rejoin was still running, and is ended now", "type coordctl rejoin again");
+        rejoiner_cancel(guard->rejoiner);
+    }
+    node_server_is_old(&d->node, service, false, 0);
 }
 
 static void rejoin(void *ctx, service_id service, const struct site_config *primary)
