@@ -314,7 +314,7 @@ paths:
               additionalProperties: false
               properties:
                 reason: { type: string, description: "of pause only: stands in the status" }
-                for_ms: { type: integer, minimum: 1, description: "of pause only: it ends by itself after this time (at most 30 days); left out: with resume. Refused during a pause that has no end" }
+                for_ms: { type: integer, minimum: 1, description: "of pause only: it ends by itself after this time (at most 30 days); left out: with resume. Refused during a pause that would last longer" }
       responses:
         "403": { $ref: "#/components/responses/Forbidden" }
         "200": { $ref: "#/components/responses/Done" }

@@ -84,6 +84,28 @@ static void say_service_set(struct state *s, const struct command *c, const stru
         event_add(s, FACT_SERVICE_SET, in->service, SITE_NONE, 0, "%s\t%s", words[in->change], c->who);
 }
 
+/* True: the pause is refused. `for_ms` is 0 for one without an end. */
+static bool refuse_pause(const struct state *s, const struct service *svc, int64_t for_ms, struct outcome *o)
+{
+    site_id stand_in = rival_stand_in(svc);
+
+    if (for_ms != 0 && svc->paused && svc->paused_until_ms == 0)
+        fsm_refuse(o, "--for would also end a pause that has no end, so leave it out: paused %s",
+                   phrase_say(svc->paused_why).text);
+    else if (for_ms != 0 && svc->paused && s->now_ms + for_ms < svc->paused_until_ms)
+        fsm_refuse(o,
+                   "--for would shorten a pause that lasts longer, so leave that as it is, or resume first: paused %s",
+                   phrase_say(svc->paused_why).text);
+    else if (rival_open_stand_in(s, svc) != SITE_NONE)
+        fsm_refuse(o, "a pause would open the primary while %s may take writes: see coordctl status",
+                   state_site_name(s, rival_open_stand_in(s, svc)));
+    else if (stand_in != SITE_NONE && verdict_takes_logins(s, svc, stand_in))
+        fsm_refuse(
+            o, "a pause gives up the writes of %s: if you mean that, stop its PostgreSQL, wait ten seconds, and pause",
+            state_site_name(s, stand_in));
+    return o->status != STATUS_OK;
+}
+
 void fsm_service_set(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_service_set *in = &c->service_set;
@@ -112,23 +134,8 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
         fsm_refuse(o, "operation %" PRIu64 " is being undone: wait, or coordctl skip its reconnect", svc->operation.id);
         return;
     }
-    if (in->change == SERVICE_PAUSE && in->for_ms != 0 && svc->paused && svc->paused_until_ms == 0) {
-        fsm_refuse(o, "--for would also end a pause that has no end, so leave it out: paused %s",
-                   phrase_say(svc->paused_why).text);
+    if (in->change == SERVICE_PAUSE && refuse_pause(s, svc, in->for_ms, o))
         return;
-    }
-    if (in->change == SERVICE_PAUSE && rival_open_stand_in(s, svc) != SITE_NONE) {
-        fsm_refuse(o, "a pause would open the primary while %s may take writes: see coordctl status",
-                   state_site_name(s, rival_open_stand_in(s, svc)));
-        return;
-    }
-    if (in->change == SERVICE_PAUSE && rival_stand_in(svc) != SITE_NONE &&
-        verdict_takes_logins(s, svc, rival_stand_in(svc))) {
-        fsm_refuse(
-            o, "a pause gives up the writes of %s: if you mean that, stop its PostgreSQL, wait ten seconds, and pause",
-            state_site_name(s, rival_stand_in(svc)));
-        return;
-    }
     objection = first_lease_objection(s, svc, &svc->config, armed, paused);
     if (objection != NULL) {
         fsm_refuse(o, "%s", objection);

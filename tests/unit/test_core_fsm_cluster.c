@@ -390,6 +390,10 @@ TEST_ON(a_pause_ends_when_its_time_is_up_and_not_before, struct core *k)
     assert_accepted(core_apply(k), k);
     assert_true(core_event_says(k, EVENT_SERVICE, "app paused for 30 min by test: kernel update"));
     assert_string_equal(phrase_say(core_app(k)->paused_why).text, "by test: kernel update");
+    core_command(k, COMMAND_SERVICE_SET)->service_set =
+        (struct command_service_set){ .service = APP, .change = SERVICE_PAUSE, .for_ms = 1000 };
+    assert_refused(core_apply(k), k);
+    core_expect_reason(k, "would shorten a pause");
     core_pass(k, 1799999);
     assert_refused(core_set(k, SERVICE_PAUSE_OVER), k);
     assert_true(core_app(k)->paused);
