@@ -57,7 +57,7 @@ struct json_t *api_view_schedule(const struct service *svc, int64_t now_ms)
     for (unsigned i = 0; i < svc->schedule.finding_count && i < FINDINGS_KEPT; i++)
         json_append_text(findings, phrase_say(svc->schedule.findings[i]).text);
     json_put(o, "drills", rows);
-    api_put_known(o, "score", svc->schedule.checked_ms != 0, schedule_score(svc->schedule.finding_count));
+    api_put_known(o, "score", svc->schedule.checked_ms != 0, schedule_score(svc->schedule.scored_count));
     json_put_int(o, "threshold", (int64_t)svc->config.drills.threshold);
     json_put(o, "findings", findings);
     return o;

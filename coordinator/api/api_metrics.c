@@ -64,11 +64,11 @@ static void drills(FILE *out, const struct state *s)
                 (void)fprintf(out, "coord_drill_overdue{service=\"%s\",mode=\"%s\"} %d\n", s->services[i].config.name,
                               row.mode, row.overdue);
         }
-    head(out, "coord_check_score", "gauge", "Of the last check: 100, less 10 for each finding.");
+    head(out, "coord_check_score", "gauge", "Of the last check: 100, less 10 for each finding but the primary's host.");
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present && s->services[i].schedule.checked_ms != 0)
             (void)fprintf(out, "coord_check_score{service=\"%s\"} %u\n", s->services[i].config.name,
-                          schedule_score(s->services[i].schedule.finding_count));
+                          schedule_score(s->services[i].schedule.scored_count));
 }
 
 /* A failover would start by itself if the primary were lost now: no gate but the hold-down blocks it, and the guard enforces the lease, so no person has to

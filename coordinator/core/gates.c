@@ -394,7 +394,7 @@ static bool another_moves(const struct question *q)
 
 static bool check_scores_low(const struct question *q)
 {
-    because(q, PHRASE_LOW_SCORE, "%u\t%" PRIu32 "\t%s", schedule_score(q->svc->schedule.finding_count),
+    because(q, PHRASE_LOW_SCORE, "%u\t%" PRIu32 "\t%s", schedule_score(q->svc->schedule.scored_count),
             q->svc->config.drills.threshold, q->svc->config.name);
     return schedule_disarms(q->svc);
 }

@@ -167,7 +167,7 @@ static const struct field drills_fields[] = {
           .help = "How often the cluster checks the hosts and the steps."),
     FIELD(drills_config, threshold, "threshold", INT, .max = 100, .fallback = "0",
           .help = "No failover starts by itself while the last check's score is below this. Each finding costs 10 of "
-                  "100 points."),
+                  "100 points, except one at the primary's host."),
     FIELD(drills_config, backup_program, "backup_program", TEXT, .shape = &shape_program,
           .help = "A program that the database hosts list. Its last line, on standard output or standard error, says "
                   "when the newest backup "

@@ -243,9 +243,15 @@ bool schedule_next(const struct state *s, service_id service, int64_t now_ms, bo
     bool moves = mode != DRILL_ISOLATED;
     struct phrase why;
 
-    if (!(check || isolated || moves) || svc->paused || !service_site_heard(s, svc, svc->primary) ||
-        svc->views[svc->primary].verdict != VERDICT_UP)
+    if (!(check || isolated || moves) || svc->paused || !service_site_heard(s, svc, svc->primary))
         return false;
+    if (svc->views[svc->primary].verdict != VERDICT_UP) {
+        /* One witness that does not reach the primary must not keep the failover switched off. */
+        if (svc->views[svc->primary].verdict != VERDICT_DEGRADED || svc->schedule.low_since_ms == 0 ||
+            !lease_live(&svc->lease))
+            return false;
+        moves = isolated = false;
+    }
     if (last->id != 0 && now_ms - last->ended_ms < SCHEDULE_QUIET_MS)
         return moves && was_just_cleared(svc) && !drill_refused(s, service, mode, last->to, &why) &&
                begin_drill(service, mode, last->to, out);
@@ -271,7 +277,7 @@ void schedule_check_ended(struct state *s, struct service *svc)
     if (op->state != OPERATION_DONE)
         return;
     own->checked_ms = s->now_ms;
-    own->finding_count = 0;
+    own->finding_count = own->scored_count = 0;
     memset(own->findings, 0, sizeof own->findings);
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++) {
         if (run->state == RUN_DONE)
@@ -280,8 +286,10 @@ void schedule_check_ended(struct state *s, struct service *svc)
             own->findings[own->finding_count] =
                 phrase_of(PHRASE_FINDING, "%s\t%s\t%s", run->name, state_site_name(s, run->site), run->detail.facts);
         own->finding_count++;
+        if (run->step != STEP_CHECK_HOST || run->site == op->to)
+            own->scored_count++;
     }
-    event_add(s, FACT_CHECKED, op->service, op->to, op->id, "%u\t%s", schedule_score(own->finding_count),
+    event_add(s, FACT_CHECKED, op->service, op->to, op->id, "%u\t%s", schedule_score(own->scored_count),
               own->findings[0].facts);
 }
 
@@ -299,7 +307,7 @@ void schedule_follow(struct state *s, service_id service)
 {
     struct service *svc = &s->services[service];
     struct schedule *own = &svc->schedule;
-    unsigned score = schedule_score(own->finding_count);
+    unsigned score = schedule_score(own->scored_count);
     bool low = score < svc->config.drills.threshold, reminds = s->now_ms - own->alarmed_ms >= SCHEDULE_DAY_MS;
 
     if (low != (own->low_since_ms != 0)) {

@@ -21,6 +21,7 @@ struct schedule {
     int64_t checked_ms;   /* when the last check came to its end; 0: none has */
     int64_t low_since_ms; /* since when the score is below the threshold; 0: it is not */
     uint8_t finding_count;
+    uint8_t scored_count; /* without a finding at the primary's host, which is no reason to stay there */
     struct phrase findings[FINDINGS_KEPT]; /* the first ones */
 };
 

@@ -204,6 +204,7 @@ static void visit_schedule(struct codec *c, struct schedule *schedule)
     visit_time(c, &schedule->checked_ms);
     visit_time(c, &schedule->low_since_ms);
     codec_count(c, &schedule->finding_count, RUNS_MAX);
+    codec_count(c, &schedule->scored_count, RUNS_MAX);
     for (unsigned i = 0; i < FINDINGS_KEPT; i++)
         codec_text(c, schedule->findings[i].facts, PHRASE_MAX_BYTES);
 }

@@ -24,7 +24,7 @@
 #define PADDING_CONFIG                                                                                                 \
     (6 + 3 + 3 + 3 + 3 + NOTIFY_MAX * PADDING_NOTIFY + (TAKEOVER_MAX + RUNBOOK_STEPS_MAX) * PADDING_TAKEOVER +         \
      RUNBOOKS_MAX * PADDING_RUNBOOK + SITES_MAX * PADDING_SITE_CONFIG)
-#define PADDING_DRILL (2 * (2 + 3) + 7) /* both, and the schedule */
+#define PADDING_DRILL (2 * (2 + 3) + 6) /* both, and the schedule */
 #define PADDING_SERVICE                                                                                                \
     (7 + 4 + 7 + 2 + (2 + NODES_MAX * PADDING_OPINION) * SITES_MAX + PADDING_DRILL + PADDING_OUTAGE + PADDING_CONFIG + \
      PADDING_LEASE + PADDING_OPERATION)

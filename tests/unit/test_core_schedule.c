@@ -37,6 +37,29 @@ TEST_ON(a_low_score_stops_the_automatic_failover_and_no_person, struct core *k)
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
 }
 
+TEST_ON(a_finding_at_the_host_of_the_primary_stops_no_failover, struct core *k)
+{
+    plan_drills(k, (struct drills_config){ .check = PERIOD_DAILY, .threshold = 100 });
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    for (unsigned i = 0; i < TAKEOVER_ATTEMPTS; i++) {
+        core_pass(k, 10000);
+        assert_accepted(core_assign(k, STEP_CHECK_HOST, A) && core_failed(k, STEP_CHECK_HOST, A), k);
+    }
+    finish(k);
+    serve(k, 60000);
+    assert_int_equal(core_app(k)->schedule.finding_count, 1);
+    assert_false(schedule_disarms(core_app(k)));
+}
+
+TEST_ON(a_low_score_is_checked_again_while_one_witness_misses_the_primary, struct core *k)
+{
+    score_low(k);
+    assert_accepted(core_opinion(k, NODE_C, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    serve(k, SCHEDULE_QUIET_MS);
+    assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DEGRADED);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+}
+
 TEST_ON(a_check_of_the_primary_alone_cannot_clear_what_was_found_at_the_standby, struct core *k)
 {
     struct command *c;
