@@ -143,7 +143,11 @@ static void answer_unmoved(const struct api_call *c, const struct command_operat
         text_set(message, sizeof message,
                  "%s, where the last drill began, is the primary already. To move on: coordctl switchover %s -s %s",
                  state_site_name(s, start->to), state_site_name(s, svc->config.primary), svc->config.name);
-    if (c->api->hooks.place_known(c->api->hooks.ctx, c->service))
+    if (rival_stand_in(svc) != SITE_NONE)
+        api_refuse(c->x, STATUS_REFUSED, "coordctl status says how to choose between them",
+                   "%s is the primary, but gets no lease: %s has stood in for it", state_site_name(s, start->to),
+                   state_site_name(s, rival_stand_in(svc)));
+    else if (c->api->hooks.place_known(c->api->hooks.ctx, c->service))
         api_answer(c->x, 200, started_body(s, start, 0, message, json_make_array()));
     else /* this node is cut off, and may have missed a failover */
         api_refuse_submission(c->x, STATUS_NO_LEADER, "nothing was done");

@@ -8,6 +8,7 @@
 #include "core/chain.h"
 #include "core/gates.h"
 #include "core/plan.h"
+#include "core/rival.h"
 #include "core/stand_down.h"
 #include "core/switchover.h"
 #include "core/verdict.h"
@@ -207,6 +208,11 @@ static void start_takeover(struct state *s, struct service *svc, const struct co
         fsm_refuse(o, "nothing follows a promotion of %s: its configuration has no `takeover`", svc->config.name);
     else if (why != NULL || in->to != svc->primary)
         fsm_refuse(o, "%s", why != NULL ? why : "the takeover steps can run only where the primary is");
+    else if (rival_may_serve(svc, s->now_ms))
+        fsm_refuse(o,
+                   "%s renews no lease, and its steps would take the clients from a site that may serve them: see "
+                   "coordctl status",
+                   state_site_name(s, svc->primary));
     if (o->status != STATUS_OK)
         return;
     begin_operation(s, svc, c);
@@ -237,9 +243,13 @@ static void start_runbook(struct state *s, struct service *svc, const struct com
                    in->runbook);
     else if (service_config_site(&svc->config, in->to) == NULL)
         fsm_refuse(o, "%s is no site of %s", state_site_name(s, in->to), svc->config.name);
-    else if (stand_down_is(&svc->config, in->runbook) && in->to == svc->primary)
+    else if (stand_down_is(&svc->config, in->runbook) &&
+             in->to == (svc->primary != SITE_NONE ? svc->primary : svc->config.primary))
         fsm_refuse(o, "runbook %s would stop the application at the primary: name another site with --site",
                    in->runbook);
+    else if (stand_down_is(&svc->config, in->runbook) && rival_stand_in(svc) != SITE_NONE)
+        fsm_refuse(o, "%s has stood in for the primary: choose between them first, as coordctl status says",
+                   state_site_name(s, rival_stand_in(svc)));
     else if (drill_part_of(in->runbook) == PART_TEARDOWN && drill_owes_teardown(svc) && in->to != svc->drill.away)
         fsm_refuse(o, "the clone is at another site: add --site %s", state_site_name(s, svc->drill.away));
     else if (drill_part_of(in->runbook) == PART_CHECK && in->to == svc->primary)

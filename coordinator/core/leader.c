@@ -10,6 +10,7 @@
 #include "core/leader_steps.h"
 #include "core/plan.h"
 #include "core/promotion.h"
+#include "core/rival.h"
 #include "core/stand_down.h"
 #include "core/switchover.h"
 #include "core/verdict.h"
@@ -409,12 +410,12 @@ static bool next_decision(const struct leader *l, const struct state *s, service
 }
 
 /* Repeats the `takeover` steps if a failover interrupted them and was then aborted: clients may still be sent to the previous primary. */
-static bool next_takeover(const struct state *s, service_id service, struct command *out)
+static bool next_takeover(const struct state *s, service_id service, int64_t now_ms, struct command *out)
 {
     const struct service *svc = &s->services[service];
 
     if (svc->takeover_owed == 0 || svc->config.takeover_count == 0 || !lease_live(&svc->lease) ||
-        verdict_accuses_primary(svc))
+        verdict_accuses_primary(svc) || rival_may_serve(svc, now_ms))
         return false;
     command_start(out, s, service, OPERATION_TAKEOVER, svc->primary);
     phrase_put(out->operation_start.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_TAKEOVER_OWED, ""));
@@ -490,7 +491,7 @@ static bool next_for_service(const struct leader *l, const struct state *s, serv
     case OPERATION_STATE_COUNT:
         break;
     }
-    return next_decision(l, s, service, now_ms, out) || next_takeover(s, service, out) ||
+    return next_decision(l, s, service, now_ms, out) || next_takeover(s, service, now_ms, out) ||
            stand_down_next(s, service, now_ms, out) || drill_next(s, service, now_ms, out) ||
            schedule_next(s, service, now_ms, !l->stamps_astray, out);
 }

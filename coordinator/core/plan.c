@@ -6,6 +6,8 @@
 #include "core/gates.h"
 #include "core/partner.h"
 #include "core/promotion.h"
+#include "core/rival.h"
+#include "core/stand_down.h"
 #include "core/verdict.h"
 
 #define LEVEL_REMEMBERED_MS 3600000 /* longer than a site with many services takes to move */
@@ -406,12 +408,19 @@ static bool watchdog_is_due(const struct service *svc, const struct step_run *ru
            fence->attempt > FENCE_TRIES;
 }
 
+/* Such a step would lead the clients to a primary that gets no lease, or stop the application at the site that serves them. */
+static bool waits_for_stand_in(const struct service *svc, const struct operation *op, const struct step_run *run)
+{
+    return run->step == STEP_TAKEOVER && rival_stand_in(svc) != SITE_NONE &&
+           (op->state == OPERATION_PROMOTED || stand_down_is(&svc->config, op->runbook));
+}
+
 bool plan_run_due(const struct service *svc, const struct operation *op, const struct step_run *run, int64_t now_ms)
 {
     const struct plan_step *step = plan_step_of(run->step);
     uint32_t behind;
 
-    if (run->state != RUN_PENDING || now_ms < run->retry_after_ms)
+    if (run->state != RUN_PENDING || now_ms < run->retry_after_ms || waits_for_stand_in(svc, op, run))
         return false;
     if (!plan_run_early(&svc->config, run) &&
         step->after_promote != (op->state == OPERATION_PROMOTED || op->state == OPERATION_WORKING))

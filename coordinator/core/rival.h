@@ -20,6 +20,8 @@ void rival_on_lease(const struct state *s, struct service *svc);
 
 /* The log has had no renewal for so long that a person may have broken the glass. */
 bool rival_primary_is_away(const struct service *svc, int64_t now_ms);
+/* Another site may be the one that serves the clients: it stands in, or could do so unnoticed. Nothing may lead them to the primary then. */
+bool rival_may_serve(const struct service *svc, int64_t now_ms);
 /* Each gives SITE_NONE if there is none. `target` is left out, and may be SITE_NONE. */
 site_id rival_besides(const struct service *svc, site_id target);
 site_id rival_open_besides(const struct state *s, const struct service *svc, site_id target);

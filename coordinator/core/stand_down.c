@@ -103,7 +103,7 @@ bool stand_down_next(const struct state *s, service_id service, int64_t now_ms, 
     if (!lease_live(&svc->lease) || verdict_accuses_primary(svc) || partner_blocks(svc) || waits_for_repair(svc))
         return false;
     /* After a time without a majority the lease looks live for one more ttl, though another site may be serving under broken glass. */
-    if (rival_primary_is_away(svc, now_ms))
+    if (rival_primary_is_away(svc, now_ms) || rival_stand_in(svc) != SITE_NONE)
         return false;
     if (start_at_one_of(s, service, svc->undo_owed, svc->config.on_abort, phrase_of(PHRASE_NOT_MOVED, ""), out))
         return true;

@@ -111,6 +111,29 @@ static void abort_and_propose_the_undoing(struct core *k)
     k->command = next;
 }
 
+TEST_ON(before_the_first_lease_that_runbook_is_refused_at_the_configured_primary, struct core *k)
+{
+    configure(k);
+    core_app(k)->primary = SITE_NONE;
+    core_app(k)->lease = (struct lease){ .site = SITE_NONE };
+    command_start(core_command(k, COMMAND_OPERATION_START), &k->state, APP, OPERATION_RUNBOOK, A);
+    strcpy(k->command.operation_start.runbook, "undo");
+    assert_refused(core_apply(k), k);
+    core_expect_reason(k, "would stop the application at the primary");
+}
+
+TEST_ON(and_anywhere_beside_a_stand_in, struct core *k)
+{
+    configure(k);
+    core_app(k)->views[B].stands_in = true;
+    core_app(k)->undo_owed = 1u << B;
+    assert_false(stand_down_next(&k->state, APP, k->now_ms, &next));
+    command_start(core_command(k, COMMAND_OPERATION_START), &k->state, APP, OPERATION_RUNBOOK, B);
+    strcpy(k->command.operation_start.runbook, "undo");
+    assert_refused(core_apply(k), k);
+    core_expect_reason(k, "choose between them first");
+}
+
 TEST_ON(an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary, struct core *k)
 {
     configure(k);

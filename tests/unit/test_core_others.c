@@ -56,7 +56,7 @@ TEST_ON(the_step_is_expected_to_take_as_long_as_at_its_slowest_site, struct core
     assert_accepted(core_step(k, STEP_APP, B) && core_assign(k, STEP_APP, C), k);
     core_pass(k, 60000);
     assert_accepted(core_done(k, STEP_APP, C) && core_step(k, STEP_VERIFY, A), k);
-    assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    assert_accepted(core_renew(k, true) && core_start(k, OPERATION_TAKEOVER, A, 0), k);
     assert_int_equal(estimate_of(&k->state, core_operation(k), k->now_ms).left_ms / 1000, 60);
 }
 

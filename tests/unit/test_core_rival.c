@@ -1,6 +1,7 @@
 /* Site B's standby was promoted under broken glass. Site C has a standby that is ready. */
 #include "core_fixture.h"
 
+#include "core/plan.h"
 #include "core/rival.h"
 
 AROUND_EACH_TEST(core_setup, core_teardown);
@@ -142,6 +143,38 @@ TEST_ON(the_primary_gets_no_lease_beside_a_stand_in_until_a_person_pauses, struc
     assert_refused(core_grant(k, A, true), k);
     core_expect_reason(k, "promoted while this server was away");
     assert_accepted(core_set(k, SERVICE_PAUSE) && core_set(k, SERVICE_RESUME) && core_grant(k, A, true), k);
+}
+
+static bool take_over(struct core *k)
+{
+    command_start(core_command(k, COMMAND_OPERATION_START), &k->state, APP, OPERATION_TAKEOVER, A);
+    return core_apply(k);
+}
+
+TEST_ON(no_takeover_begins_while_another_site_may_serve, struct core *k)
+{
+    core_pass(k, LONG_MS);
+    assert_refused(take_over(k), k);
+    core_expect_reason(k, "would take the clients from a site that may serve them");
+    glass_is_seen(k, 2);
+    core_app(k)->renewed_ms = k->now_ms;
+    assert_refused(take_over(k), k);
+}
+
+TEST_ON(open_steps_wait_beside_a_stand_in, struct core *k)
+{
+    struct service *svc = core_app(k);
+    struct operation *op = &svc->operation;
+
+    assert_accepted(take_over(k), k);
+    assert_true(plan_run_due(svc, op, &op->runs[0], k->now_ms));
+    b_stands_in(k);
+    assert_false(plan_run_due(svc, op, &op->runs[0], k->now_ms));
+    op->state = OPERATION_WORKING;
+    strcpy(op->runbook, "leave");
+    assert_true(plan_run_due(svc, op, &op->runs[0], k->now_ms)); /* a runbook that a person has begun */
+    strcpy(svc->config.on_leave, "leave");
+    assert_false(plan_run_due(svc, op, &op->runs[0], k->now_ms));
 }
 
 TEST_ON(a_closed_server_out_of_recovery_stands_in_only_after_a_forced_recovery, struct core *k)

@@ -254,6 +254,7 @@ TEST_ON(no_steps_are_begun_while_the_primary_of_an_aborted_switchover_starts, st
     assert_refused(core_start(k, OPERATION_TAKEOVER, A, 0), k);
     core_expect_reason(k, "is starting again");
     core_pass(k, SERVER_RETURNS_MS);
+    core_app(k)->renewed_ms = k->now_ms;
     assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
 }
 

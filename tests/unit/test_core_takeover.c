@@ -143,7 +143,7 @@ static void takes(struct core *k, enum step step, int64_t span_ms)
 {
     assert_accepted(core_assign(k, step, A), k);
     core_pass(k, span_ms);
-    assert_accepted(core_done(k, step, A), k);
+    assert_accepted(core_renew(k, true) && core_done(k, step, A), k);
 }
 
 TEST_ON(the_expected_end_is_the_longest_chain_of_the_last_run, struct core *k)
