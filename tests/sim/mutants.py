@@ -16,13 +16,13 @@ from pathlib import Path
 
 from lab.build import build
 from tests.result import Result
-from tests.sim.mutations import BY_FAILSAFE, BY_MISSED, BY_OTHER_SERVICE, BY_PARTNER_RULES, BY_RAFT_ROOM, BY_SEEDS, BY_STAND_IN, COVERED, WHY_COVERED, Mutant
+from tests.sim.mutations import BY_FAILSAFE, BY_MISSED, BY_OTHER_SERVICE, BY_PARTNER_RULES, BY_RAFT_ROOM, BY_RESTORED, BY_SEEDS, BY_STAND_IN, COVERED, WHY_COVERED, Mutant
 
 SOURCE = Path(__file__).resolve().parents[2]
 SEEDS_MAX = 2000
 JOBS = 2
 BY_TEST = {"test_raft_room": BY_RAFT_ROOM, "test_failsafe": BY_FAILSAFE, "test_partner_rules": BY_PARTNER_RULES, "test_other_service": BY_OTHER_SERVICE,
-           "test_missed": BY_MISSED, "test_stand_in": BY_STAND_IN}
+           "test_missed": BY_MISSED, "test_stand_in": BY_STAND_IN, "test_restored": BY_RESTORED}
 EVERY = {name: mutant for group in (BY_SEEDS, *BY_TEST.values(), COVERED) for name, mutant in group.items()}
 RUN_S_MAX = 900
 

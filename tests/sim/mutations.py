@@ -443,6 +443,15 @@ BY_MISSED = {
         )),
 }
 
+# Found by test_restored: in a seed, a copy may be newer than the holder's last read of its partner.
+BY_RESTORED = {
+    'partner_not_compared': Mutant(
+        'a restarted primary gets the lease although its partner holds more',
+        (
+            ('coordinator/node/holder.c', 'if (!svc->partner.in_sync || guard->instance == svc->mark.instance || guard->instance == hs->opened) {', 'if (1) {'),
+        )),
+}
+
 # Found by test_stand_in: no seed promotes a standby under broken glass.
 BY_STAND_IN = {
     'lease_beside_a_stand_in': Mutant(

@@ -71,6 +71,7 @@ bool server_write(struct server *s)
 {
     if (!server_passes(s))
         return false;
+    world_on_write(s);
     s->wal.lsn++;
     if (!s->partner.required)
         server_acknowledge(s, s->wal.lsn);

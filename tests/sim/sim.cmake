@@ -29,5 +29,6 @@ coord_test(test_partner_rules sim SOURCES sim/test_partner_rules.c LINKS sim_clu
 coord_test(test_handover sim SOURCES sim/test_handover.c LINKS sim_cluster)
 coord_test(test_behind sim SOURCES sim/test_behind.c LINKS sim_cluster)
 coord_test(test_other_service sim SOURCES sim/test_other_service.c LINKS sim_cluster)
+coord_test(test_restored sim SOURCES sim/test_restored.c LINKS sim_cluster)
 coord_test(test_stand_in sim SOURCES sim/test_stand_in.c LINKS sim_cluster)
 coord_test(test_missed sim SOURCES sim/test_missed.c LINKS sim_cluster)

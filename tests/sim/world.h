@@ -91,6 +91,7 @@ struct world_service {
     bool glass_broken;     /* break-glass was used since the last promotion */
     unsigned glass_grants; /* since the last time */
     bool in_sync;          /* status has said that a standby holds every acknowledged write */
+    bool partner_was_read; /* set by a test: the holder has read the partner since the primary died */
     bool lossless;         /* it is strictly synchronous, or in_sync */
     uint32_t ttl_ms;       /* of the lease; a promotion is checked with that of the old one */
     bool enforced;         /* as the last renewal of the lease says */
@@ -167,6 +168,7 @@ uint64_t world_promoted_count(const struct world *w);
 /* world_check.c */
 /* Something happened that may let a server of the service acknowledge. */
 void world_changed(struct world_service *ws);
+void world_on_write(const struct server *s);
 void world_on_acknowledged(struct world_service *ws, struct server *s);
 /* The directory of an old primary is rewritten from now on, to follow another site. */
 void world_on_rewritten(const struct server *s, site_id primary);

@@ -54,11 +54,6 @@ void world_on_acknowledged(struct world_service *ws, struct server *s)
                  "SPLIT BRAIN: site %u acknowledges a write of service %u (guard epoch %" PRIu64
                  "%s), site %u is primary since epoch %" PRIu64,
                  s->site, ws->number, s->guard.epoch, s->guard.bypass ? ", bypass" : "", rightful(ws), ws->epoch);
-    if (!s->guard.bypass && !s->guard.break_glass && !s->partner.required && s->wal.timeline == ws->told.timeline &&
-        s->wal.lsn <= ws->told.lsn)
-        sim_fail(ws->world->sim,
-                 "site %u acknowledges a write of service %u at lsn %" PRIu64 ", and the log was told of %" PRIu64,
-                 s->site, ws->number, s->wal.lsn, ws->told.lsn);
 }
 
 static bool holds_all(const struct server *s)
@@ -482,4 +477,21 @@ void world_on_effect(struct world_service *ws, const struct simnode *n, const ch
     if (!service_enforced(svc) && svc->operation.state != OPERATION_PROMOTED &&
         svc->operation.kind == OPERATION_FAILOVER)
         sim_fail(ws->world->sim, "step %s touches the world for a service that is not enforced", what);
+}
+
+/* Before the write: by the time a partner confirms it, an older copy has caught up. */
+void world_on_write(const struct server *s)
+{
+    const struct world_service *ws = s->service;
+
+    if (s->guard.bypass || s->guard.break_glass)
+        return;
+    if (s->wal.timeline == ws->told.timeline && s->wal.lsn < ws->told.lsn)
+        sim_fail(ws->world->sim,
+                 "site %u takes a write of service %u after lsn %" PRIu64 ", and the log was told of %" PRIu64, s->site,
+                 ws->number, s->wal.lsn, ws->told.lsn);
+    if (ws->partner_was_read && ws->in_sync && s->site == ws->primary && !wal_is_part_of(ws, &ws->owed, &s->wal))
+        sim_fail(ws->world->sim,
+                 "LOST: site %u takes a write of service %u after lsn %" PRIu64 ", and %" PRIu64 " was acknowledged",
+                 s->site, ws->number, s->wal.lsn, ws->owed.lsn);
 }
