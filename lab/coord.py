@@ -122,6 +122,7 @@ class CoordNode:
         """Waits until coordd ends, and returns its exit code."""
         assert self.child is not None
         code = self.child.popen.wait(timeout_s)
+        self.child.awaited = True
         self.child = None
         return code
 

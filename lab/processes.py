@@ -67,6 +67,7 @@ class Child:
     name: str
     popen: subprocess.Popen
     log: Path
+    awaited: bool = False  # a test has expected its end, and read its exit code
 
     @property
     def pid(self) -> int:

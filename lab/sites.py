@@ -13,6 +13,7 @@ import signal
 import subprocess
 import time
 from dataclasses import dataclass, field
+from itertools import groupby
 from pathlib import Path
 from typing import Callable
 
@@ -33,6 +34,7 @@ QUICK_S = 3  # longer than a failover on `metro` timing, whose stages pass quick
 PROGRAMS = ("coordinator/coordd", "coordinator/coord-supervise", "coordinator/coord-rejoin", "coordinator/coord-clone",
             "coordinator/coordctl", "fencing/lease_guard/lease_guard.so")
 CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)
+EXIT_FATAL = 42  # coordd cannot go on, as with a broken disk or an entry that it cannot read
 CRASH_LINE = re.compile(r"event=(assertion_failed|invariant_broken)|ERROR: \w+Sanitizer|: runtime error: ")
 
 
@@ -324,11 +326,17 @@ class Lab:
         """The acknowledgements of all writers, in the order of their times."""
         return sorted((ack for writer in self.writers for ack in writer.acks()), key=lambda ack: ack.acknowledged_us)
 
+    def turns(self) -> list[list[Ack]]:
+        """The acknowledgements, cut wherever another server takes over."""
+        return [list(acks) for _, acks in groupby(self.acks(), key=lambda ack: ack.server)]
+
     def count(self, old: str = "site-a", new: str = "site-b") -> Count:
         """The writers' records against the rows of the new primary."""
         acks = self.acks()  # before the rows: in the other order, a write between the two reads would seem lost
-        rows = {row[0] for row in self.server(new).execute("SELECT id FROM ledger")}
-        return count(acks, self.sites[old].address, self.sites[new].address, rows)
+        return count(acks, self.sites[old].address, self.sites[new].address, self.rows(new))
+
+    def rows(self, site: str) -> set[int]:
+        return {row[0] for row in self.server(site).execute("SELECT id FROM ledger")}
 
     def end(self) -> None:
         for site in self.sites.values():
@@ -340,6 +348,7 @@ class Lab:
         """Raises Crash if any coordd of this lab has ended by a fault of its own, or has logged one."""
         lives = [child for child in self.processes.started if ".coordd." in child.name]
         found = [f"{child.name} ended by {signal.Signals(-code).name}" for child in lives if -(code := child.popen.poll() or 0) in CRASH_SIGNALS]
+        found += [f"{child.name} ended with {EXIT_FATAL}: {child.log_tail(3)}" for child in lives if child.popen.poll() == EXIT_FATAL and not child.awaited]
         for log in sorted({child.log for child in lives}):
             if log.is_file():
                 found += [f"{log}: {line}" for line in log.read_text(errors="replace").splitlines() if CRASH_LINE.search(line)]

@@ -10,7 +10,7 @@ from pathlib import Path
 from tests import side_by_side
 from tests.result import Result
 
-ONCE_ONLY = ("lease_guard", "test_raft", "cloudflare")  # never retried: a failure may be a real race, such as a wrongly acknowledged write or a name with two sites
+ONCE_ONLY = ("lease_guard", "test_raft", "cloudflare", "test_local_fence", "rejoin_saved")  # never retried: a failure may be a real race, such as a wrongly acknowledged write or a name with two sites
 CRASHED = re.compile(r"coordd has crashed|event=assertion_failed|ERROR: \w+Sanitizer|: runtime error: |Test failed with exception|Assertion .* failed")  # never retried either
 ON_DISK = ("test_raft", "test_kept", "coordd_disk")  # these test what a file system keeps
 OUTSIDE = ("test_fence_container",)  # compares the view from outside all namespaces with the view from inside one
@@ -55,7 +55,8 @@ class Program(side_by_side.Job):
         if code == 0 and not failed:  # cmocka returns 0 after a failed group teardown
             return Result(passed=passed or (0 if skipped else 1), skipped=skipped)
         names = [f"{self.name}: {test}" for test in failed] or [self.name]
-        return Result(passed, skipped, names, {} if self.name.startswith(ONCE_ONLY) or CRASHED.search(output) else dict.fromkeys(names, self.command))
+        final = code == 0 or self.name.startswith(ONCE_ONLY) or CRASHED.search(output)  # a second try is judged by its exit code alone
+        return Result(passed, skipped, names, {} if final else dict.fromkeys(names, self.command))
 
 
 def run_kind(directory: Path, kind: str) -> Result:

@@ -199,7 +199,7 @@ def check_action_names(source: Path) -> list[str]:
 def check_format(source: Path) -> list[str]:
     files = [str(path) for path in sources(source, ".c", ".h")]
     done = subprocess.run(["clang-format", "--dry-run", "--Werror", *files], cwd=source, capture_output=True, text=True, check=False)
-    return [line for line in done.stderr.splitlines() if "error:" in line] if done.returncode else []
+    return [line for line in done.stderr.splitlines() if "error:" in line] or [f"clang-format ended with {done.returncode}"] if done.returncode else []
 
 
 def check_core_purity(source: Path, build: Path) -> list[str]:
@@ -236,7 +236,7 @@ def check_examples(source: Path, build: Path) -> list[str]:
         done = subprocess.run([str(build / "coordinator/coordctl"), "config", "check", *map(str, paths)], capture_output=True, text=True,
                               check=False)
         if done.returncode != 0:
-            wrong += [f"{paths[0].name}: {line}" for line in (done.stderr or done.stdout).splitlines()]
+            wrong += [f"{paths[0].name}: {line}" for line in (done.stderr or done.stdout or f"coordctl ended with {done.returncode}").splitlines()]
     return wrong
 
 

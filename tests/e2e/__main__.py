@@ -23,6 +23,7 @@ from tests.integration import emulators
 
 SOURCE = Path(__file__).resolve().parent.parent.parent
 LOG_LINES = 12
+TURNS_MAX = 8  # no scenario moves its service that often
 
 
 def run(scenario: Scenario, build: Path) -> int:
@@ -40,8 +41,10 @@ def run(scenario: Scenario, build: Path) -> int:
                 scenario.act(stage)
             except Skipped:
                 raise
-            except Exception:
+            except Exception as error:
                 said.append(describe(lab))
+                if (turns := len(lab.turns())) > TURNS_MAX:  # the scenario has not got as far as its own count
+                    raise Breach(f"two primaries: the servers took {turns} turns at acknowledging writes; and {error}") from error
                 raise
     except Skipped as why:
         print(f"  skipped: {why}", flush=True)

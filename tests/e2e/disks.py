@@ -15,9 +15,9 @@ from lab import disk
 from lab.disk import FaultDisk
 from lab.postgres import USER
 from lab.processes import LabError
+from lab.sites import EXIT_FATAL
 from tests.e2e.scenario import Skipped, Stage, scenario
 
-EXIT_FATAL = 42
 COMMANDS = 8  # an operator's commands before each power loss
 
 

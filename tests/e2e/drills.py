@@ -26,14 +26,14 @@ def await_phase(stage: Stage, *phases: str, site: str = "site-b") -> dict:
     return stage.lab.until(lambda: (drill := node.read("services/app")["drill"])["phase"] in phases and drill, PATIENCE_S, f"the drill {' or '.join(phases)}")
 
 
-def came_home(stage: Stage, lost: int | None) -> None:
+def came_home(stage: Stage, lossy: int | None = None) -> None:
     """Checks that the drill passed, clients are served at home, and only one site at a time has acknowledged writes."""
     lab = stage.lab
     drill = await_phase(stage, "passed", "failed", "stopped")
     stage.expect(drill["phase"] == "passed", f"the drill has {drill['phase']}: {drill['detail']}")
     stage.client.await_acks(20, lab.a.address, PATIENCE_S)
     stage.client.hold()
-    stage.came_home(lost)
+    stage.came_home(lossy=lossy)
     stage.client.release()
     await_whole(stage, "site-b")
 
@@ -53,7 +53,7 @@ def report_is_evidence(stage: Stage, report: dict) -> None:
 @scenario(restarts=True, rejoins=True)
 def a_drill_goes_there_and_back_and_loses_nothing(stage: Stage) -> None:
     begin(stage, "--mode", "switchover", "--for", "3s")
-    came_home(stage, lost=0)
+    came_home(stage)
 
 
 @scenario(restarts=True, rejoins=True)
@@ -64,7 +64,7 @@ def a_drill_outlives_the_leader(stage: Stage) -> None:
     lab.c.kill()
     lab.until(lambda: lab.node("site-b").leader() not in (None, "c1"), PATIENCE_S, "another leader")
     lab.node("site-c").start()
-    came_home(stage, lost=0)
+    came_home(stage)
 
 
 @scenario(restarts=True, rejoins=True)
@@ -77,14 +77,14 @@ def a_real_failure_ends_a_drill_and_is_mended(stage: Stage) -> None:
     stage.client.await_acks(20, lab.a.address, PATIENCE_S)
     drill = await_phase(stage, "stopped", site="site-a")
     stage.expect("a failover from site-b to site-a began" in drill["detail"], f"the drill has ended: {drill['detail']}")
-    stage.came_home(lost=None)
+    stage.came_home(lossy=1)
 
 
 @scenario(restarts=True, rejoins=True)
 def a_simulated_loss_meets_the_objective_and_comes_home(stage: Stage) -> None:
     configure(stage, "    objective: 1m\n")
     begin(stage, "--mode", "simulated-loss", "--for", "1s")
-    came_home(stage, lost=None)
+    came_home(stage, lossy=0)
     report = stage.lab.node("site-b").ctl("report", str(await_phase(stage, "passed")["id"]))
     away = report["moves"][0]
     stage.expect((away["operation"]["kind"], away["operation"]["certificate"]) == ("failover", "EXPIRED"), "it left by a failover, without the help of site-a")

@@ -173,7 +173,7 @@ def return_from_broken_glass(stage: Stage, witnesses: tuple[str, ...], force: st
         stage.expect("only if PostgreSQL at site-b is stopped" in stage.ctl_refused("site-c", "promote", third), f"{third} is no target")
     b1.ctl_text("promote", "site-b", force, "--reason", "it wrote under broken glass", "--confirm", "app", timeout_s=60)
     stage.moved()
-    stage.expect(server.execute("SELECT word FROM under_glass") == [(7,)], "what was written under the glass is there")
+    stage.expect_writes(server.execute("SELECT word FROM under_glass") == [(7,)], "what was written under the glass is there")
     stage.counts(lost=0)
 
 
@@ -227,7 +227,7 @@ def a_primary_that_returns_beside_a_stand_in_stays_closed(stage: Stage) -> None:
     lab.node("b1").ctl_text("promote", "site-b", "--force=standby,ready", "--reason", "it wrote under broken glass", "--confirm", "app", timeout_s=60)
     stage.moved()
     lab.until(lambda: lab.node("c1").service()["sites"][0]["ready"], 60, "site-a a standby")
-    stage.expect(lab.server("site-a").execute("SELECT word FROM under_glass") == [(7,)], "site-a has what was written under the glass")
+    stage.expect_writes(lab.server("site-a").execute("SELECT word FROM under_glass") == [(7,)], "site-a has what was written under the glass")
     stage.counts(lost=0)
 
 

@@ -33,7 +33,7 @@ def the_old_application_stops_before_the_new_one_starts_unless_its_site_is_lost(
     report = node.ctl("report", str(ended(stage, "site-c")["id"]))
     stop = next(step for step in report["operation"]["steps"] if step["step"] == "stop")
     stage.expect(stop["site"] == "site-b" and stop["detail"].startswith("left out"), f"the failover went on: stop at site-b is {stop['detail']}")
-    stage.came_home(lost=None)
+    stage.came_home(lossy=1)
 
 
 def redis_follows(stage: Stage, primary: str, *sites: str) -> None:

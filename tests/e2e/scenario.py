@@ -5,7 +5,6 @@ import queue
 import shutil
 import time
 from dataclasses import dataclass, field
-from itertools import groupby
 from typing import Callable
 
 import yaml
@@ -149,13 +148,14 @@ class Stage:
             raise Failed("expected: both sites have acknowledged writes, each in its time")
         return counted
 
-    def came_home(self, lost: int | None = 0) -> None:
-        """Like `counts`, after a move to site-b and back to site-a."""
+    def came_home(self, lost: int = 0, lossy: int | None = None) -> None:
+        """Like `counts`, after a move to site-b and back to site-a. `lossy`: that move (0 or 1) was a failover, so what it has lost does not count."""
         lab = self.lab
-        counted = lab.count(old="site-b", new="site-a")
-        turns = [server for server, _ in groupby(lab.acks(), key=lambda ack: ack.server)]
-        self.expect_writes(turns == [lab.a.address, lab.b.address, lab.a.address], f"writes were acknowledged by {' then '.join(turns)}")
-        self.expect_writes(lost in (None, counted.lost), f"acknowledged {counted.acknowledged}, {counted.at_old} of them by site-b, lost {counted.lost}")
+        turns, rows = lab.turns(), lab.rows("site-a")
+        servers = [turn[0].server for turn in turns]
+        missing = [sum(ack.id not in rows for ack in turn) for turn in turns]
+        self.expect_writes(servers == [lab.a.address, lab.b.address, lab.a.address], f"writes were acknowledged by {' then '.join(servers)}")
+        self.expect_writes(sum(count for move, count in enumerate(missing) if move != lossy) == lost, f"acknowledged {[len(turn) for turn in turns]}, lost {missing}")
 
     def old_server_refuses(self, seconds: float = 3) -> None:
         """Clients at the old server try for a while: every attempt is refused."""

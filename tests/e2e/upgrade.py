@@ -5,8 +5,8 @@ import shutil
 import signal
 import threading
 
-from lab.coord import CtlError
 from lab.network import SITES
+from lab.processes import LabError
 from tests.e2e.scenario import Stage, scenario
 
 NEXT = "coordd_next"  # the same program, of cluster version 2
@@ -29,7 +29,7 @@ class Operator:
     def __init__(self, stage: Stage, site: str) -> None:
         self.node, self.done, self.failed = stage.lab.node(site), 0, []
         self.ending = threading.Event()
-        self.thread = threading.Thread(target=self.work)
+        self.thread = threading.Thread(target=self.work, daemon=True)
         self.thread.start()
 
     def work(self) -> None:
@@ -37,7 +37,7 @@ class Operator:
             try:
                 self.node.ctl_text("resume", "app")
                 self.done += 1
-            except CtlError as error:
+            except LabError as error:
                 self.failed.append(str(error))
 
     def end(self) -> None:
@@ -67,9 +67,8 @@ def the_nodes_are_upgraded_one_by_one_and_an_older_one_stops(stage: Stage) -> No
     stage.say("  the cluster version is 2 when every node knows it")
     logged = replace(stage, "site-b", "coordd")
     lab.node("site-b").await_log("cluster version 2, and this coordd reads up to 1", logged)
-    lab.until(lambda: not lab.node("site-b").alive(), 10, "the older coordd has ended")
+    stage.expect(lab.node("site-b").exit_code() != 0, "the older coordd has failed")
     stage.expect("install the newer one" in lab.node("site-b").log.read_text(encoding="utf-8")[logged:], "an older coordd says so and ends")
-    lab.node("site-b").child = None
     lab.node("site-b").program = NEXT
     logged = lab.node("site-b").log.stat().st_size
     lab.node("site-b").start()

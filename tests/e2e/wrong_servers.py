@@ -587,9 +587,9 @@ def pg_upgrade_under_a_pause(stage: Stage) -> None:
     primary.stop()
     primary.start_without_waiting("-D", str(old))  # as a unit does that still names the old cluster
     primary.await_running()
-    stage.expect(not stage.lab.try_write("site-a"), "the old cluster takes no write")
+    stage.expect_writes(not stage.lab.try_write("site-a"), "the old cluster takes no write")
     stage.await_health("critical", "site-a")
     witness.ctl_text("promote", "site-b", "-s", "app", timeout_s=60)
     stage.moved()
-    stage.expect(not stage.lab.try_write("site-a"), "nor does it beside the new primary")
+    stage.expect_writes(not stage.lab.try_write("site-a"), "nor does it beside the new primary")
     stage.counts(lost=0)

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Callable
 
 from lab.processes import CLONE_NEWNET, LabError, Processes, leave_on_signals
+from tests import side_by_side
 from tests.pages.hosts import Host, Hosts
 from tests.pages.page import Block, sections
 from tests.pages.pair import LIBRARY, NAME_SERVER, PASSWORD, PRIMARY, STANDBY, VERSION
@@ -26,6 +27,10 @@ PATIENCE_S = 120  # an upper limit, not the expected time
 ADOPT, REJOIN = "examples/README.md", "docs/rejoin.md"
 CLIENT = "host=10.1.0.5,10.2.0.5 target_session_attrs=read-write connect_timeout=2 user=app dbname=postgres"
 ADDRESSES = {"a1": "10.1.0.5", "b1": "10.2.0.5", "c1": "10.3.0.5", "other": "10.3.0.53"}
+
+
+class WritesLost(LabError):
+    """It gets no second chance."""
 
 
 class Reader:
@@ -184,6 +189,8 @@ class Story:
         read(ADOPT, "Begin anew, or remove coord")
         self.remove()
         rows = self.hosts["c1"].run(f"psql -XAtqc 'SELECT count(*) FROM ledger' '{CLIENT}'")
+        if int(rows) < self.written:
+            raise WritesLost(f"{rows.strip()} of {self.written} writes are there")
         if int(rows) != self.written or self.reader.unread:
             raise LabError(f"{rows.strip()} of {self.written} writes are there; not typed: {self.reader.unread}")
 
@@ -210,7 +217,7 @@ def main() -> int:
         Story(hosts_of(processes, work, options.build.resolve())).play()
     except LabError as error:
         print(f"  FAILED after {time.monotonic() - started:.1f} s: {error}\n  (logs of the hosts: {work})", flush=True)
-        return 1
+        return side_by_side.BREACH if isinstance(error, WritesLost) else 1
     finally:
         processes.end_all()
     shutil.rmtree(work)

@@ -120,14 +120,18 @@ def main() -> int:
     leave_on_signals()
     work = Path(tempfile.mkdtemp(prefix="coord-soak-", dir="/tmp"))
     print(f"- soak: {options.minutes:g} minutes, seed {options.seed}", flush=True)
-    with Lab(work, options.build, source=SOURCE, isolated=True, timing=TIMING) as lab:
-        try:
-            rounds = run(World(lab, random.Random(options.seed), lambda text: print(text, flush=True)), options.minutes, options.only)
-        except Exception as error:
-            frames = "".join(traceback.format_tb(error.__traceback__)[-3:])
-            print(f"{describe(lab)}\n  FAILED with seed {options.seed}: {error}\n{frames}{tails(work)}  (all logs: {work}/log)", flush=True)
-            print(Result(failed=["soak"]).line())
-            return side_by_side.BREACH
+    try:  # the lab looks for crashes when it ends
+        with Lab(work, options.build, source=SOURCE, isolated=True, timing=TIMING) as lab:
+            try:
+                rounds = run(World(lab, random.Random(options.seed), lambda text: print(text, flush=True)), options.minutes, options.only)
+            except Exception:
+                print(describe(lab), flush=True)
+                raise
+    except Exception as error:
+        frames = "".join(traceback.format_tb(error.__traceback__)[-3:])
+        print(f"  FAILED with seed {options.seed}: {error}\n{frames}{tails(work)}  (all logs: {work}/log)", flush=True)
+        print(Result(failed=["soak"]).line())
+        return side_by_side.BREACH
     shutil.rmtree(work)
     acknowledged, lost = sum(each.acknowledged for each in rounds), sum(each.lost for each in rounds)
     print(f"  seed {options.seed}: {len(rounds)} faults, {sum(each.moved for each in rounds)} failovers and moves, {acknowledged} writes "

@@ -7,6 +7,7 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent.parent))
+from tests.programs import Program  # noqa: E402
 from tests.result import Result  # noqa: E402
 from tests.runner import run_again  # noqa: E402
 
@@ -37,6 +38,12 @@ class SecondChance(unittest.TestCase):
     def test_a_breach_has_no_second_chance(self) -> None:
         result, _ = self.judge(None)
         self.assertEqual(result.failed, ["net: one", "net: two"])
+
+    def test_nor_has_a_failed_teardown_which_the_exit_code_does_not_show(self) -> None:
+        program = Program("test_x", "test_x", ["true"])
+        self.assertEqual(list(program.count(1, "[  FAILED  ] one\n").alone), ["test_x: one"])
+        result = program.count(0, "[  ERROR   ] group\n")
+        self.assertEqual((result.failed, result.alone), (["test_x: group"], {}))
 
 
 if __name__ == "__main__":
