@@ -265,8 +265,10 @@ bool promotion_lacks_unleased_writes(const struct state *s, const struct operati
         return false;
     if (fence->ended_ms - lacks_since_ms(svc, op, standby->site) <= (int64_t)svc->config.max_lag_ms)
         return false;
-    if (!fence->position.known) /* the server has stopped, and only a node that was in contact has told when */
-        return holder_was_away(s, svc);
+    /* The server has stopped. Only a node that was in contact has told when. One that was seen to write without a lease may also have done so
+     * after the standby was severed. */
+    if (!fence->position.known)
+        return holder_was_away(s, svc) || (service_vetoed(svc) && standby->assigned_ms < fence->ended_ms);
     return standby->position.known && ahead(&fence->position, &standby->position);
 }
 

@@ -367,6 +367,10 @@ TEST_ON(a_stopped_primary_without_a_lease_is_replaced_only_if_its_node_has_staye
     assert_true(promotion_lacks_too_much(&k->state, core_operation(k)));
     k->state.members[state_member_slot(&k->state, NODE_A)].heard_index = 1;
     assert_int_equal(candidate(k), B);
+    core_app(k)->proof.veto.epoch = core_app(k)->lease.epoch; /* it has written after the standby was severed */
+    assert_int_equal(candidate(k), SITE_NONE);
+    core_operation(k)->runs[core_run(k, STEP_SEVER, B)].assigned_ms = k->now_ms; /* it has streamed until the stop */
+    assert_int_equal(candidate(k), B);
 }
 
 TEST_ON(what_a_primary_wrote_without_a_lease_is_not_known_after_a_persons_word, struct core *k)
