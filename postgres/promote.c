@@ -1,5 +1,6 @@
 #include "postgres/promote.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -16,6 +17,7 @@ enum promote_phase { LOOK, NAMES, INTERVAL, RELOAD, PROMOTE, ASK, ASKED, RESTORE
 struct promote {
     struct session session;
     enum promote_phase phase; /* the next one */
+    instance_id instance;
     bool set_names;
     bool set_interval;
     char interval[32];    /* the value to put back */
@@ -25,7 +27,8 @@ struct promote {
 static const char look_sql[] =
     "SELECT pg_is_in_recovery(), current_setting('synchronous_standby_names') <> '',"
     " current_setting('wal_retrieve_retry_interval'),"
-    " (SELECT setting::int > " RETRY_INTERVAL_MS " FROM pg_settings WHERE name = 'wal_retrieve_retry_interval')";
+    " (SELECT setting::int > " RETRY_INTERVAL_MS " FROM pg_settings WHERE name = 'wal_retrieve_retry_interval'),"
+    " current_setting('lease_guard.instance', true)";
 
 /* lease_guard shows the setting as on from the moment of a promotion until it opens. */
 #define WHEN_NO_WRITES_SQL                                                                                             \
@@ -111,6 +114,11 @@ static void promote_step(struct session *s)
         session_query(s, look_sql);
         return;
     case NAMES:
+        if (strtoull(session_cell(s, 4), NULL, 16) != p->instance) {
+            (void)error_set(&s->err, STATUS_FAILED, "the server has restarted since its lease_guard was asked");
+            session_end(s);
+            return;
+        }
         look(p);
         alter_if(s, p->set_names, "synchronous_standby_names", "");
         return;
@@ -170,10 +178,11 @@ static void on_error(struct session *s)
     }
 }
 
-struct session *promote_begin(struct session_request request)
+struct session *promote_begin(struct session_request request, instance_id instance)
 {
     struct session *s = session_begin(request, sizeof(struct promote), promote_step);
 
     s->on_error = on_error;
+    ((struct promote *)s)->instance = instance;
     return s;
 }

@@ -4,6 +4,7 @@
 #ifndef COORD_POSTGRES_PROMOTE_H
 #define COORD_POSTGRES_PROMOTE_H
 
+#include "base/ids.h"
 #include "postgres/session.h"
 
 /* An SQL condition: the session's role may sever and promote this server. The right to call a function holds for one database only. */
@@ -17,8 +18,9 @@
     " AND has_parameter_privilege('synchronous_standby_names', 'ALTER SYSTEM'))"
 
 /* Fills what position_begin() fills, `already_primary`, and `duration_us`: from pg_promote to the first answer of a primary.
- * STATUS_UNKNOWN: pg_promote was sent, and the promotion may still complete. */
-struct session *promote_begin(struct session_request request);
+ * STATUS_UNKNOWN: pg_promote was sent, and the promotion may still complete. `instance` is the life of the server whose lease_guard the caller has checked,
+ * or 0 for a server without one. Any other life is left as it is. */
+struct session *promote_begin(struct session_request request, instance_id instance);
 
 /* One cell, at a standby: why a failover would hang in its sever or at its first write, and the fix. No row or null: nothing was found.
  * $1: the replication slot that the standby must use; "" for an asynchronous service. */

@@ -1,7 +1,7 @@
 /* pg_promote at the target, only behind its own guard: the promoted server must refuse commits until its first renewal has opened it.
  * Order: the guard says that it enforces -> the guard's process belongs to our server -> timeline numbers are reserved, so that the new timeline gets
  * the number from the log -> the applied state still gives this site the right. The last check runs in the same turn of the loop in which the promotion
- * begins. */
+ * begins. The promotion then makes sure that it meets the same life of the server. */
 #include <stdlib.h>
 
 #include "action/step_session.h"
@@ -20,6 +20,7 @@ struct promote_step {
     struct data_dir_job *job; /* NULL: not under way */
     struct session *promote;  /* likewise */
     struct data_dir_order reserve;
+    instance_id instance; /* of the guard that has answered */
     bool ending;
 };
 
@@ -87,7 +88,7 @@ static void on_reserved(void *ctx, const struct data_dir_state *state, const str
 
         request.replays = on_replay;
         on_replay(a, 0);
-        p->promote = promote_begin(request);
+        p->promote = promote_begin(request, p->instance);
     }
 }
 
@@ -135,6 +136,7 @@ static void on_guard(void *ctx, const struct guard_answer *answer, const struct 
     else if (a->cancelled)
         step_failed(a, "canceled");
     else {
+        p->instance = answer->status.instance;
         p->reserve = (struct data_dir_order){ DATA_DIR_RESERVE, .timeline = answer->status.timeline,
                                               .next = answer->status.in_recovery ? a->timeline : 0 };
         p->job = data_dir_job_begin(a->env->loop, &(struct data_dir_order){ DATA_DIR_HOLDS, .pid = answer->peer_pid },

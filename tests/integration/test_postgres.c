@@ -209,7 +209,7 @@ TEST(a_standby_that_connects_again_after_its_sever_keeps_what_it_confirmed)
     assert_string_equal(pg_server_sql(&deaf, "SELECT to_regclass('confirmed') IS NULL"), "t");
     assert_true(position_of(&deaf).position.lsn > frozen.position.lsn);
 
-    assert_false(ends(promote_begin(at(&deaf)), STATUS_OK).receiver_running);
+    assert_false(ends(promote_begin(at(&deaf), 0), STATUS_OK).receiver_running);
     assert_string_equal(pg_server_sql(&deaf, "SELECT count(*) FROM confirmed"), "1000");
     pg_server_signal_wait(&deaf, SIGQUIT);
     assert_int_equal(unlink(saved_path), 0);
@@ -290,11 +290,11 @@ TEST(a_sever_and_a_promotion_that_wait_for_the_replay_say_so)
     assert_says(outcome.err.text, " kB to replay");
     a_server_that_hangs_is_not_said_to_replay(at(&slow));
     told_kb = 0;
-    (void)ends(promote_begin(briefly_at(&slow)), STATUS_UNKNOWN);
+    (void)ends(promote_begin(briefly_at(&slow), 0), STATUS_UNKNOWN);
     assert_says(outcome.err.text, "may still happen: it still has ");
     assert_true(told_kb >= 1024);
     assert_int_equal(kill(replayer, SIGCONT), 0);
-    assert_false(ends(promote_begin(at(&slow)), STATUS_OK).in_recovery);
+    assert_false(ends(promote_begin(at(&slow), 0), STATUS_OK).in_recovery);
     pg_server_signal_wait(&slow, SIGQUIT);
     assert_int_equal(unlink(saved_path), 0);
 }
@@ -516,7 +516,8 @@ TEST(a_promotion_right_after_the_primary_died_does_not_wait)
     pg_server_signal_all(&primary, SIGKILL);
     pg_server_signal_wait(&primary, SIGKILL);
     frozen = sever(&standby, "", STATUS_OK);
-    promoted = ends(promote_begin(at(&standby)), STATUS_OK);
+    (void)ends(promote_begin(at(&standby), 7), STATUS_FAILED); /* that was an earlier life, with lease_guard */
+    promoted = ends(promote_begin(at(&standby), 0), STATUS_OK);
     print_message("after SIGKILL of the primary: waiting %" PRId64 " ms\n", promoted.duration_us / 1000);
     assert_false(promoted.already_primary);
     assert_false(promoted.in_recovery);
@@ -528,7 +529,7 @@ TEST(a_promotion_right_after_the_primary_died_does_not_wait)
 
 TEST(a_promotion_without_a_sever_does_not_wait_either)
 {
-    struct session_result promoted = ends(promote_begin(at(&unsevered)), STATUS_OK);
+    struct session_result promoted = ends(promote_begin(at(&unsevered), 0), STATUS_OK);
 
     print_message("without a sever: waiting %" PRId64 " ms\n", promoted.duration_us / 1000);
     assert_false(promoted.already_primary);
@@ -538,7 +539,7 @@ TEST(a_promotion_without_a_sever_does_not_wait_either)
 
 TEST(promoting_a_primary_succeeds)
 {
-    assert_true(ends(promote_begin(at(&standby)), STATUS_OK).already_primary);
+    assert_true(ends(promote_begin(at(&standby), 0), STATUS_OK).already_primary);
     assert_string_equal(pg_server_sql(&standby, "SHOW synchronous_standby_names"), "");
 }
 
