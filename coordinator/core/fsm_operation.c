@@ -210,8 +210,7 @@ static void start_takeover(struct state *s, struct service *svc, const struct co
         fsm_refuse(o, "%s", why != NULL ? why : "the takeover steps can run only where the primary is");
     else if (rival_may_serve(svc, s->now_ms))
         fsm_refuse(o,
-                   "%s renews no lease, and its steps would take the clients from a site that may serve them: see "
-                   "coordctl status",
+                   "another site may be serving the clients, and the steps would lead them to %s: see coordctl status",
                    state_site_name(s, svc->primary));
     if (o->status != STATUS_OK)
         return;

@@ -168,7 +168,9 @@ void rival_follow(struct state *s, service_id service)
 
 bool rival_may_serve(const struct service *svc, int64_t now_ms)
 {
-    return rival_stand_in(svc) != SITE_NONE || (service_enforced(svc) && rival_primary_is_away(svc, now_ms));
+    if (!service_enforced(svc)) /* nobody stands in then */
+        return rival_besides(svc, SITE_NONE) != SITE_NONE;
+    return rival_stand_in(svc) != SITE_NONE || rival_primary_is_away(svc, now_ms);
 }
 
 site_id rival_besides(const struct service *svc, site_id target)

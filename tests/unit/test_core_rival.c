@@ -155,10 +155,18 @@ TEST_ON(no_takeover_begins_while_another_site_may_serve, struct core *k)
 {
     core_pass(k, LONG_MS);
     assert_refused(take_over(k), k);
-    core_expect_reason(k, "would take the clients from a site that may serve them");
+    core_expect_reason(k, "another site may be serving the clients");
     glass_is_seen(k, 2);
     core_app(k)->renewed_ms = k->now_ms;
     assert_refused(take_over(k), k);
+}
+
+TEST_ON(nor_in_a_pause, struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    glass_is_seen(k, 2);
+    assert_refused(take_over(k), k);
+    core_expect_reason(k, "another site may be serving the clients");
 }
 
 TEST_ON(open_steps_wait_beside_a_stand_in, struct core *k)
