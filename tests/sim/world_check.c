@@ -174,7 +174,7 @@ static void check_loss(struct world_service *ws, const struct service *svc)
     const struct server *to = world_server(ws, svc->primary);
     int64_t lost_us;
 
-    if (from == NULL || to == NULL || from == to || glass_may_explain(ws))
+    if (from == NULL || to == NULL || from == to)
         return;
     if (svc->operation.kind == OPERATION_SWITCHOVER && !server_follows(from, &to->wal))
         sim_fail(ws->world->sim,
@@ -185,13 +185,13 @@ static void check_loss(struct world_service *ws, const struct service *svc)
         check_lossless(ws, from, to);
         return;
     }
-    if ((svc->operation.overrides & (1u << GATE_READY | 1u << GATE_GAP | 1u << GATE_STANDBY)) != 0)
+    if (glass_may_explain(ws) || (svc->operation.overrides & (1u << GATE_GAP | 1u << GATE_STANDBY)) != 0)
         return;
     if (to->wal.timeline == from->wal.timeline && to->primary_lsn > to->wal.lsn + svc->config.max_lag_bytes)
         sim_fail(ws->world->sim,
                  "site %u is promoted %" PRIu64 " bytes behind, and %" PRIu64 " are allowed (service %u)", to->site,
                  to->primary_lsn - to->wal.lsn, svc->config.max_lag_bytes, ws->number);
-    if (loss_has_no_limit(ws, &svc->operation))
+    if (loss_has_no_limit(ws, &svc->operation) || (svc->operation.overrides & 1u << GATE_READY) != 0)
         return;
     lost_us = lacks_us(ws, to, from);
     if (lost_us > world_loss_allowed_us(ws))
