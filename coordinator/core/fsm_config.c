@@ -127,8 +127,8 @@ static const char *change_refused(const struct state *s, const struct service *s
                "two, or first promote another with --force=gap";
     /* Only a try shows whether another standby can confirm: it may stream from the partner. */
     if (drops_partner(svc, next) && next->replication == REPLICATION_SYNC)
-        return "its writes wait for a site that is missing under sites: first stop PostgreSQL there, until status "
-               "names another partner; or apply this with replication: sync_degradable";
+        return "its writes wait for a site that is missing under sites: let another site stream, then stop PostgreSQL "
+               "at the missing one until status names another partner; or apply this with replication: sync_degradable";
     if (changes_who_may_take_over(svc, next))
         return "`replication` cannot change while its primary is lost: first start that server, or promote another "
                "(coordctl status)";

@@ -32,7 +32,7 @@
     X(FACT_GATES_CLEAR, "gates_clear", EVENT_GATE, "{service}: no gate stands in the way any more") \
     X(FACT_CONFIGURED, "configured", EVENT_CONFIG, "{service} {change} by {who}: configuration version {version}") \
     X(FACT_REMOVED, "removed", EVENT_CONFIG, "service {name} removed by {who}: configuration version {version}") \
-    X(FACT_DATABASE, "database", EVENT_ALARM, "{service}: {site} has another database now (system identifier {system}, it was {before}): every other site needs a new copy") \
+    X(FACT_DATABASE, "database", EVENT_ALARM, "{service}: {site} has another database now (system identifier {system}, it was {before}): if that was meant, every other site needs a new copy; if not, keep them as they are, since they may hold the only one") \
     X(FACT_GLASS_BROKEN, "glass_broken", EVENT_ALARM, "{service}: PostgreSQL at {site} takes writes without a lease (lease_guard.break_glass?), or has done so: no failover until you remove that file and restart PostgreSQL, or the server is fenced") \
     X(FACT_GRANTED, "granted", EVENT_LEASE, "{service}: lease granted to {site}, epoch {epoch}, held by node {node}") \
     X(FACT_GRANTED_UNENFORCED, "granted", EVENT_LEASE, "{service}: lease granted to {site}, epoch {epoch}, held by node {node} (not enforcing)") \
@@ -109,7 +109,7 @@
     X(FACT_MACHINE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} is off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
     X(FACT_MACHINE_MAYBE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} may be off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
     X(FACT_OTHER_DIRECTORY, "other_directory", EVENT_ALARM, "{service}: the primary at {site} now runs in another data directory. Make sure that the previous server has stopped: no lease or fence will end its writes") \
-    X(FACT_OLDER_COPY, "database", EVENT_ALARM, "{service}: the server at {site} now lacks writes that were acknowledged: every other site needs a new copy") \
+    X(FACT_OLDER_COPY, "database", EVENT_ALARM, "{service}: the server at {site} now lacks writes that were acknowledged: if that was meant, every other site needs a new copy; if not, keep them as they are, since they may hold those writes") \
     X(FACT_STAND_IN, "stand_in", EVENT_ALARM, "{service}: {site} may have been promoted, under broken glass or in a move that the log lacks, so {primary} gets no lease until a person chooses between them") \
     X(FACT_RIVAL, "rival", EVENT_ALARM, "{service}: {site} is not the primary, but its PostgreSQL is no standby, and may have taken writes without a lease")
 
@@ -291,8 +291,8 @@
     X(OBSTACLE_NO_SOCKET, "no_guard_socket", "list the service and its guard_socket under local: in the node file", "coordd knows no guard_socket for the service") \
     X(OBSTACLE_SILENT, "guard_silent", "start PostgreSQL with lease_guard in shared_preload_libraries", "lease_guard does not answer") \
     X(OBSTACLE_ELSEWHERE, "guard_elsewhere", "correct data_dir under local:, or give each server a lease_guard.socket of its own", "another server answers at guard_socket, or one that coordd cannot see") \
-    X(OBSTACLE_OPEN, "guard_open", "remove lease_guard.break_glass and restart PostgreSQL", "lease_guard enforces nothing") \
-    X(OBSTACLE_GLASS_FILE, "glass_file", "remove lease_guard.break_glass before you start PostgreSQL", "with that file it would take writes without a lease") \
+    X(OBSTACLE_OPEN, "guard_open", "if it has taken writes, stop PostgreSQL and copy its data directory away; then remove lease_guard.break_glass and restart PostgreSQL", "lease_guard enforces nothing") \
+    X(OBSTACLE_GLASS_FILE, "glass_file", "if it has taken writes, copy its data directory away; remove lease_guard.break_glass before you start PostgreSQL", "with that file it would take writes without a lease") \
     X(OBSTACLE_DATABASE, "other_database", "make a new copy of the primary", "its server holds another database than the service's") \
     X(OBSTACLE_LACKS, "lacks_writes", "put the newest copy back", "it lacks writes that were acknowledged") \
     X(OBSTACLE_TARGET, "recovery_target", "unless it is being restored, remove recovery_target* and restart PostgreSQL", "with that setting the server stops when it is promoted") \

@@ -129,7 +129,7 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
     if (guard != NULL && guard->glass_broken) { /* in a pause the log cannot tell that from a bypass */
         text_set(out, capacity_bytes,
                  "the server of %s at %s was started under broken glass: remove its lease_guard.break_glass before "
-                 "its next start",
+                 "its next start; but if it is not the primary's, first read Breaking the glass in docs/lease_guard.md",
                  name, d->config->site);
         return;
     }

@@ -182,7 +182,7 @@ void node_saw_write(struct node *n, service_id service, site_id site, epoch_t ep
     if (n->services[service].accused_epoch != epoch && !node_has_just_woken(n)) {
         log_event(LOG_LEVEL_ERROR, "write_after_expiry", "service=%s site=%s epoch=%" PRIu64 " fix=%s",
                   svc->config.name, state_site_name(n->state, site), epoch,
-                  "stop PostgreSQL there and look at its lease_guard: it is not enforced");
+                  "its lease_guard does not enforce, as under broken glass: see coordctl status");
         n->services[service].accused_epoch = epoch;
     }
     command_clear(&c, COMMAND_SIGHTING);

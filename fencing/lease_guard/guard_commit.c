@@ -103,8 +103,8 @@ static const char *way_out(const struct guard_status *s)
         return "A single-user server gets no lease. coord's runbook says how to repair a database that way, under "
                "\"refuses all writes\".";
     return "The primary of this service is probably another server by now: connect anew through the service's name. "
-           "\"coordctl status\" tells who holds the lease. If no coordinator can be started, the file "
-           "lease_guard.break_glass opens this server.";
+           "\"coordctl status\" tells who holds the lease. If no coordinator can be started, first make sure that no "
+           "other server takes writes; then see \"Breaking the glass\" in coord's lease_guard.md.";
 }
 
 static void prepare_refusal(void)

@@ -22,7 +22,7 @@ def the_partners_site_is_retired(stage: Stage) -> None:
     lab.replicate("sync")  # first: without a slot site-d cannot stay the partner
     lab.stream_from_slot("site-d")
     edit(lab.services_file, re.search(r"      - site: site-b\n(        .*\n)+", lab.services_file.read_text(encoding="utf-8"))[0], "")
-    stage.expect("first stop PostgreSQL there" in stage.ctl_refused("site-c", *apply), "the partner cannot be taken out")
+    stage.expect("then stop PostgreSQL at the missing one" in stage.ctl_refused("site-c", *apply), "the partner cannot be taken out")
     lab.server("site-b").stop()
     lab.until(lambda: "site-d holds every acknowledged write" in witness.ctl_text("status"), 30, "another partner")
     witness.ctl_text(*apply)

@@ -225,7 +225,8 @@ TEST_ON(an_older_copy_that_is_put_back_in_a_pause_takes_the_mark_back, struct co
     k->holding.lsn = 0x800;
     assert_accepted(ask_as(k, SECOND), k);
     assert_int_equal(core_app(k)->mark.lsn, 0x800);
-    assert_true(core_event_says(k, EVENT_ALARM, "lacks writes that were acknowledged: every other site needs a new"));
+    assert_true(
+        core_event_says(k, EVENT_ALARM, "lacks writes that were acknowledged: if that was meant, every other site"));
     k->holding = (struct holding){ .system = 8, .timeline = 1, .in_recovery = true, .lsn = 0x10 };
     assert_accepted(ask_as(k, 0xc3), k);
     assert_accepted(core_set(k, SERVICE_RESUME), k);
