@@ -2,6 +2,7 @@
 there: PostgreSQL, Redis, Amazon's own client, kubectl. Behind it stand emulators of Amazon and of Kubernetes; under `tests/run kube`, Kubernetes itself, and Celery."""
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import subprocess
@@ -83,6 +84,7 @@ class Plan:
         dns.run("echo backup | aws s3 cp - s3://app-files-backup/edited.txt")
         (self.place / "files").mkdir()
         (self.place / "files/edited.txt").write_text("newer\n", encoding="utf-8")
+        os.utime(self.place / "files/edited.txt", (time.time() + 2,) * 2)  # rsync compares whole seconds
         production = self.place / "k8s/overlays/production"
         for name in ("api", "celery-worker"):
             (production / f"{name}.yaml").write_text(DEPLOYMENT.format(name), encoding="utf-8")
