@@ -287,8 +287,8 @@ static void on_program(void *ctx, const struct error *err)
     struct attempt *a = ctx;
 
     a->work->program = NULL;
-    if (err != NULL &&
-        err->status == STATUS_UNKNOWN) /* the attempt has been given up by now, so its result is not shown */
+    /* The attempt may have been given up by now, and then its result is shown nowhere. */
+    if (err != NULL && err->status == STATUS_UNKNOWN)
         log_event(LOG_LEVEL_WARNING, "program_may_live_on", "service=%s step=%s error=%s", a->config.name, a->name,
                   err->text);
     a->work->on_program(a, err);
