@@ -265,10 +265,11 @@ bool promotion_lacks_unleased_writes(const struct state *s, const struct operati
         return false;
     if (fence->ended_ms - lacks_since_ms(svc, op, standby->site) <= (int64_t)svc->config.max_lag_ms)
         return false;
-    /* The server has stopped. Only a node that was in contact has told when. One that was seen to write without a lease may also have done so
-     * after the standby was severed. */
+    /* The server has stopped. Only a node that was in contact has told when. A server that was seen to write without a lease may also have done so
+     * from the sever to the fence. The two begin together, so a fence that ends at once must not hold the failover up. */
     if (!fence->position.known)
-        return holder_was_away(s, svc) || (service_vetoed(svc) && standby->assigned_ms < fence->ended_ms);
+        return holder_was_away(s, svc) ||
+               (service_vetoed(svc) && fence->ended_ms - standby->assigned_ms > (int64_t)svc->config.max_lag_ms);
     return standby->position.known && ahead(&fence->position, &standby->position);
 }
 

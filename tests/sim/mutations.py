@@ -231,7 +231,7 @@ BY_SEEDS = {
     'stopped_primary_wrote_nothing': Mutant(
         'a failover drops the writes without a lease if the cut-off primary has stopped since',
         (
-            ('coordinator/core/promotion.c', 'return holder_was_away(s, svc) || ', 'return '),
+            ('coordinator/core/promotion.c', 'return holder_was_away(s, svc) ||', 'return'),
         )),
     'sever_not_waited': Mutant(
         'a candidate is taken before it is severed and its position read',

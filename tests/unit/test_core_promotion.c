@@ -369,7 +369,7 @@ TEST_ON(a_stopped_primary_without_a_lease_is_replaced_only_if_its_node_has_staye
     assert_int_equal(candidate(k), B);
     core_app(k)->proof.veto.epoch = core_app(k)->lease.epoch; /* it has written after the standby was severed */
     assert_int_equal(candidate(k), SITE_NONE);
-    core_operation(k)->runs[core_run(k, STEP_SEVER, B)].assigned_ms = k->now_ms; /* it has streamed until the stop */
+    core_operation(k)->runs[core_run(k, STEP_SEVER, B)].assigned_ms = k->now_ms - 50; /* severed beside the fence */
     assert_int_equal(candidate(k), B);
 }
 
