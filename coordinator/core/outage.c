@@ -83,7 +83,7 @@ static bool is_forgotten(const struct state *s, const struct service *svc, const
 {
     const struct operation *op = &svc->operation;
 
-    return run_held(run) && op->promoted_ms <= s->now_ms - APPROVAL_MS && plan_run_due(svc, op, run, RUN_HELD_MS) &&
+    return run_held(run) && op->promoted_ms <= s->now_ms - APPROVAL_MS && plan_run_has_turn(svc, op, run) &&
            (runs_needed_by(svc, points_dns) & 1u << (run - op->runs)) != 0;
 }
 
@@ -236,7 +236,7 @@ uint64_t outage_question(const struct service *svc)
     const uint64_t first = op->id * (RUNS_MAX + 2);
 
     for (unsigned i = 0; op->state == OPERATION_PROMOTED && i < op->run_count; i++)
-        if (run_held(&op->runs[i]) && operation_only_follows(op) && plan_run_due(svc, op, &op->runs[i], RUN_HELD_MS))
+        if (run_held(&op->runs[i]) && operation_only_follows(op) && plan_run_has_turn(svc, op, &op->runs[i]))
             return first + 2 + i;
     for (unsigned i = 0; op->state == OPERATION_RUNNING && i < op->run_count; i++)
         if (op->runs[i].step == STEP_SWITCH_OFF && !run_ended(&op->runs[i]) &&

@@ -409,18 +409,18 @@ static bool watchdog_is_due(const struct service *svc, const struct step_run *ru
 }
 
 /* Such a step would lead the clients to a primary that gets no lease, or stop the application at the site that serves them. */
-static bool waits_for_stand_in(const struct service *svc, const struct operation *op, const struct step_run *run)
+bool plan_run_waits_for_stand_in(const struct service *svc, const struct operation *op, const struct step_run *run)
 {
     return run->step == STEP_TAKEOVER && rival_stand_in(svc) != SITE_NONE &&
            (op->state == OPERATION_PROMOTED || stand_down_is(&svc->config, op->runbook));
 }
 
-bool plan_run_due(const struct service *svc, const struct operation *op, const struct step_run *run, int64_t now_ms)
+bool plan_run_has_turn(const struct service *svc, const struct operation *op, const struct step_run *run)
 {
     const struct plan_step *step = plan_step_of(run->step);
     uint32_t behind;
 
-    if (run->state != RUN_PENDING || now_ms < run->retry_after_ms || waits_for_stand_in(svc, op, run))
+    if (run->state != RUN_PENDING)
         return false;
     if (!plan_run_early(&svc->config, run) &&
         step->after_promote != (op->state == OPERATION_PROMOTED || op->state == OPERATION_WORKING))
@@ -445,6 +445,12 @@ bool plan_run_due(const struct service *svc, const struct operation *op, const s
         if (!run_ended(&op->runs[i]) && (behind & BIT(i)) != 0)
             return false;
     return true;
+}
+
+bool plan_run_due(const struct service *svc, const struct operation *op, const struct step_run *run, int64_t now_ms)
+{
+    return now_ms >= run->retry_after_ms && plan_run_has_turn(svc, op, run) &&
+           !plan_run_waits_for_stand_in(svc, op, run);
 }
 
 static node_id heard_at(const struct state *s, const struct service *svc, site_id site)

@@ -69,7 +69,10 @@ bool plan_run_follows(const struct service_config *config, const struct step_run
 /* A bit for each run of `op` that must end before `run` begins: its predecessors and, recursively, the predecessors of any that have ended.
  * So skipping or correcting a step keeps the others in order. */
 uint32_t plan_run_behind(const struct service_config *config, const struct operation *op, const struct step_run *run);
-/* The run may be assigned now: its needs have ended and its pause is over. */
+/* The run is pending, and its needs have ended. It may still wait for its pause, for a person, or for the choice between the primary and a stand-in. */
+bool plan_run_has_turn(const struct service *svc, const struct operation *op, const struct step_run *run);
+bool plan_run_waits_for_stand_in(const struct service *svc, const struct operation *op, const struct step_run *run);
+/* The run may be assigned now: it has its turn, and waits for none of those. */
 bool plan_run_due(const struct service *svc, const struct operation *op, const struct step_run *run, int64_t now_ms);
 /* The node that must run the step; 0: none can. Usually the executor of the run's site. A fence goes to the lease's holder, because only that node opened the
  * servers that must be proven stopped or closed. */

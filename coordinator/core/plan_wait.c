@@ -7,6 +7,7 @@
 #include "core/gates.h"
 #include "core/partner.h"
 #include "core/promotion.h"
+#include "core/rival.h"
 
 /* A sever or a promotion that has failed for a backlog ends by itself, and giving it up only makes the outage longer. */
 #define WAIT_FOR_REPLAY "wait if the standby is replaying (reset any recovery_min_apply_delay); otherwise "
@@ -65,11 +66,18 @@ static void way_out(const struct state *s, const struct operation *op, enum step
 static void wait_for_run(const struct state *s, const struct operation *op, const struct step_run *run,
                          struct plan_wait *out)
 {
+    const struct service *svc = &s->services[op->service];
     node_id node = run->state == RUN_ASSIGNED ? run->node : plan_run_node(s, op, run);
     node_id other = state_site_node(s, run->site);
     struct phrase last_try = run->detail, hindrance = { 0 };
     bool silent = state_member_slot(s, node) >= 0 && !state_heard(s, node);
 
+    if (run->state == RUN_PENDING && plan_run_waits_for_stand_in(svc, op, run)) {
+        out->what = phrase_of(PHRASE_WAIT_CHOICE, "%s\t%s\t%s", state_site_name(s, svc->primary),
+                              state_site_name(s, rival_stand_in(svc)), run->name);
+        text_set(out->way_out, sizeof out->way_out, "coordctl status says how to choose between them");
+        return;
+    }
     if (run_held(run)) {
         out->what =
             phrase_of(PHRASE_WAIT_PERSON, "%s\t%s\t%s", run->name, state_site_name(s, run->site), last_try.facts);
@@ -216,7 +224,7 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
     }
     for (unsigned i = 0; i < op->run_count;
          i++) /* a step that needs a person is named before those that end by themselves */
-        if (run_held(&op->runs[i]) && operation_only_follows(op) && plan_run_due(svc, op, &op->runs[i], RUN_HELD_MS)) {
+        if (run_held(&op->runs[i]) && operation_only_follows(op) && plan_run_has_turn(svc, op, &op->runs[i])) {
             wait_for_run(s, op, &op->runs[i], out);
             return;
         }
@@ -227,8 +235,8 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
             continue; /* all else that leads to the promotion is there */
         if (op->state == OPERATION_PROMOTED && run->step == STEP_TAKEOVER && !operation_only_follows(op))
             continue; /* an early step: the first write matters more */
-        if (!run_ended(run) && (run->state == RUN_ASSIGNED || phrase_given(&run->detail) ||
-                                plan_run_due(svc, op, run, run_held(run) ? RUN_HELD_MS : s->now_ms))) {
+        if (!run_ended(run) &&
+            (run->state == RUN_ASSIGNED || phrase_given(&run->detail) || plan_run_has_turn(svc, op, run))) {
             wait_for_run(s, op, run, out);
             return;
         }

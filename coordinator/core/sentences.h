@@ -213,6 +213,7 @@
     X(PHRASE_UNLESS_GUEST, "unless_guest", "unless it is a paused guest") \
     X(PHRASE_PROOF_WROTE, "proof_wrote", "it wrote after its lease had ended") \
     X(PHRASE_WAIT_PERSON, "wait_person", "a person (step {step} at {site})[; last try: {detail}]") \
+    X(PHRASE_WAIT_CHOICE, "wait_choice", "a person to choose between {primary} and {site}, which has stood in for it (step {step})") \
     X(PHRASE_WAIT_STEP, "wait_step", "{what} (step {step} at {site})[; {hindrance}][; last try: {detail}]") \
     X(PHRASE_MACHINE_NEEDED, "machine_needed", "another service needs the machine, so coordd there must stop PostgreSQL") \
     X(PHRASE_NODE_SILENT, "node_silent", "its node {node} is not in contact") \

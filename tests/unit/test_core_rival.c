@@ -185,6 +185,28 @@ TEST_ON(open_steps_wait_beside_a_stand_in, struct core *k)
     assert_false(plan_run_due(svc, op, &op->runs[0], k->now_ms));
 }
 
+TEST_ON(and_the_wait_names_the_choice, struct core *k)
+{
+    struct plan_wait wait;
+
+    assert_accepted(take_over(k), k);
+    b_stands_in(k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(phrase_say(wait.what).text, "a person to choose between site-a and site-b");
+    assert_says(wait.way_out, "coordctl status");
+}
+
+TEST_ON(a_step_whose_turn_comes_meanwhile_still_asks_for_its_approval, struct core *k)
+{
+    const struct operation *op = core_operation(k);
+
+    assert_accepted(take_over(k) && core_step(k, STEP_DNS, A) && core_assign(k, STEP_APP, A), k);
+    core_operation(k)->runs[core_run(k, STEP_VERIFY, A)].retry_after_ms = RUN_HELD_MS;
+    b_stands_in(k);
+    assert_accepted(core_done(k, STEP_APP, A), k);
+    assert_true(core_event_says(k, EVENT_ALARM, op->runs[core_run(k, STEP_VERIFY, A)].name));
+}
+
 TEST_ON(a_closed_server_out_of_recovery_stands_in_only_after_a_forced_recovery, struct core *k)
 {
     struct opinion *own = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
