@@ -543,6 +543,8 @@ site_id gates_best_target(const struct state *s, service_id service, int64_t now
     site_id best = SITE_NONE;
     unsigned fewest = GATE_COUNT + 1;
 
+    if (drill_simulates_loss(svc))
+        return svc->drill.away;
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
         unsigned count = 0;

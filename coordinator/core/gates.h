@@ -61,7 +61,7 @@ uint32_t gates_check(const struct state *s, service_id service, site_id target, 
  * has not been told that the proof now rests on the old primary's clock. */
 uint32_t gates_check_approval(const struct state *s, const struct operation *proposal);
 /* Where a failover would go: the other site with the fewest gates in its way; of equals the one that likely holds more, else the first configured.
- * SITE_NONE: there is no other site. */
+ * A simulated loss goes to its drill's target. SITE_NONE: there is no other site. */
 site_id gates_best_target(const struct state *s, service_id service, int64_t now_ms);
 /* Why the first of `gates` says no: as facts, and as a sentence. Empty if `gates` is. */
 struct phrase gates_reason(const struct state *s, service_id service, site_id target, uint32_t gates, int64_t now_ms);

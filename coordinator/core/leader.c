@@ -395,7 +395,7 @@ static bool next_decision(const struct leader *l, const struct state *s, service
         return false;
     if (!verdict_accuses_primary(svc))
         return note_gates(svc, service, svc->primary, 0, out);
-    target = drill_simulates_loss(svc) ? svc->drill.away : gates_best_target(s, service, now_ms);
+    target = gates_best_target(s, service, now_ms);
     if (target == SITE_NONE)
         return false;
     gates = gates_check(s, service, target, OPERATION_FAILOVER, 0, now_ms);

@@ -445,7 +445,7 @@ TEST_ON(a_simulated_loss_may_end_at_another_standby_which_gets_its_lease, struct
     assert_accepted(start_as(k, DRILL_LOSS, C, false) && core_expire(k), k);
     core_pass(k, core_app(k)->config.timing.hold_down_ms);
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
-    assert_int_equal(next.operation_start.to, C); /* though B comes first in the services file */
+    assert_true(next.operation_start.to == C && gates_best_target(&k->state, APP, k->now_ms) == C); /* B is first */
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_accepted(core_step(k, STEP_SEVER, B) && core_step(k, STEP_SEVER, C) && core_promote(k, B), k);
     assert_int_equal(drill(k)->phase, DRILL_LEAVES);
