@@ -210,7 +210,9 @@ void drill_waits(const struct state *s, service_id service, int64_t now_ms, char
                  "the failover after the end of the lease (coordctl drill stop %s gives the lease back)",
                  svc->config.name);
     else if (d->due_ms == DRILL_BY_HAND_MS)
-        text_set(what, capacity_bytes, "a person: coordctl failback %s", svc->config.name);
+        text_set(what, capacity_bytes, "a person: %scoordctl failback %s",
+                 svc->paused || operation_active(&svc->operation) ? "when the pause or runbook has ended, " : "",
+                 svc->config.name);
     else if (d->due_ms > now_ms)
         text_set(what, capacity_bytes, "the end of its time at %s, in %s", state_site_name(s, d->away),
                  text_span(span, d->due_ms - now_ms));

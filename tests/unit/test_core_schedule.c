@@ -300,7 +300,8 @@ TEST_ON(a_way_home_after_a_pause_waits_for_a_person, struct core *k)
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_accepted(core_set(k, SERVICE_RESUME), k);
     serve(k, 1); /* the lease is enforced again */
-    only_a_person_brings_it_home(k, "has paused the service or begun a runbook: coordctl failback app");
+    only_a_person_brings_it_home(
+        k, "has paused the service or begun a runbook. When that work is done: coordctl failback app");
 }
 
 TEST_ON(so_does_one_after_a_runbook, struct core *k)
