@@ -109,33 +109,49 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
     p->job = data_dir_job_begin(a->env->loop, &p->reserve, a->local->data_dir, on_reserved, p);
 }
 
-static void on_guard(void *ctx, const struct guard_answer *answer, const struct error *err)
+/* True: the attempt has failed. */
+static bool has_flaw(struct attempt *a, const struct guard_answer *answer)
 {
-    struct promote_step *p = ctx;
-    struct attempt *a = p->a;
-    const char *objection = err == NULL ? promotion_guard_objection(a->enforced, answer->status.state == GUARD_BYPASS,
-                                                                    answer->status.enforcing)
-                                        : NULL;
+    const struct promotion_server server = { .bypassed = answer->status.state == GUARD_BYPASS,
+                                             .enforcing = answer->status.enforcing,
+                                             .in_recovery = answer->status.in_recovery,
+                                             .timeline = answer->status.timeline,
+                                             .lsn = answer->status.lsn };
 
-    if (err != NULL)
-        step_failed(a, "lease_guard of %s does not say that it is enforcing: %s", a->site_name, err->text);
-    else if (objection != NULL)
-        step_failed(a, "lease_guard is %s at site %s: promotion would accept writes without a lease", objection,
-                    a->site_name);
-    else if (answer->status.in_recovery && a->timeline > 0 && answer->status.timeline >= a->timeline)
+    switch (promotion_flaw(&server, a->enforced, a->timeline, a->target_lsn)) {
+    case PROMOTION_SOUND:
+        return false;
+    case PROMOTION_GUARD_OPEN:
+        step_failed(a, "lease_guard is %s at site %s: promotion would accept writes without a lease",
+                    server.bypassed ? "bypassed" : "not enforcing", a->site_name);
+        break;
+    case PROMOTION_DONE_ALREADY:
         step_failed(a,
                     "the server at %s was promoted to timeline %" PRIu32
                     " already, and was then started without lease_guard, which made it a standby; run there: SELECT "
                     "pg_promote()",
                     a->site_name, a->timeline);
-    else if (a->enforced && answer->status.lsn < a->target_lsn) /* the log would give it no lease */
+        break;
+    case PROMOTION_OLDER_COPY:
         step_failed(a,
                     "%s has replayed to " LSN_FORMAT " and must reach " LSN_FORMAT
                     " again. To use an older copy and lose the rest: coordctl pause %s",
-                    a->site_name, LSN_ARGS(answer->status.lsn), LSN_ARGS(a->target_lsn), a->config.name);
+                    a->site_name, LSN_ARGS(server.lsn), LSN_ARGS(a->target_lsn), a->config.name);
+        break;
+    }
+    return true;
+}
+
+static void on_guard(void *ctx, const struct guard_answer *answer, const struct error *err)
+{
+    struct promote_step *p = ctx;
+    struct attempt *a = p->a;
+
+    if (err != NULL)
+        step_failed(a, "lease_guard of %s does not say that it is enforcing: %s", a->site_name, err->text);
     else if (a->cancelled)
         step_failed(a, "canceled");
-    else {
+    else if (!has_flaw(a, answer)) {
         p->instance = answer->status.instance;
         p->reserve = (struct data_dir_order){ DATA_DIR_RESERVE, .timeline = answer->status.timeline,
                                               .next = answer->status.in_recovery ? a->timeline : 0 };

@@ -87,13 +87,29 @@ const char *promotion_objection(const struct service *svc, node_id node, site_id
     return NULL;
 }
 
-const char *promotion_guard_objection(bool enforced, bool bypassed, bool enforcing)
+/* A service that was never armed, is paused or in shadow has an open guard by design, and a person may have chosen an older copy. */
+enum promotion_flaw promotion_flaw(const struct promotion_server *server, bool enforced, uint32_t timeline,
+                                   uint64_t target_lsn)
 {
-    if (!enforced)
-        return NULL; /* never armed, paused or shadow: the guard is open by design, and the state says so */
-    if (bypassed)
-        return "bypassed";
-    return enforcing ? NULL : "not enforcing";
+    if (enforced && (server->bypassed || !server->enforcing))
+        return PROMOTION_GUARD_OPEN;
+    if (server->in_recovery && timeline > 0 && server->timeline >= timeline)
+        return PROMOTION_DONE_ALREADY;
+    if (enforced && server->lsn < target_lsn) /* the log would give it no lease */
+        return PROMOTION_OLDER_COPY;
+    return PROMOTION_SOUND;
+}
+
+bool promotion_forbids_sever(const struct state *s, const struct service *svc, site_id site, node_id node)
+{
+    const struct operation *op = &svc->operation;
+
+    if (partner_fences(svc))
+        return false;
+    if (op->kind != OPERATION_FAILOVER)
+        return op->kind == OPERATION_PROMOTE && site == op->to && ((op->overrides >> GATE_READY) & 1u) == 0;
+    /* A further standby that the log knows to be unready is passed over anyway, and its position may show that the target lacks writes. */
+    return site == op->to || standby_ready(svc, site, state_member_slot(s, node));
 }
 
 /* --- which site --- */

@@ -25,8 +25,27 @@ bool promotion_holder_may_wake(const struct service *svc, node_id asks);
 /* NULL if `node` may call pg_promote at `site` now; else why not. `promises_hold` is node_promises_hold(). */
 const char *promotion_objection(const struct service *svc, node_id node, site_id site, epoch_t epoch,
                                 bool promises_hold);
-/* NULL, or what the server's guard is, if it would let writes through that no lease covers. `enforced` is service_enforced(). */
-const char *promotion_guard_objection(bool enforced, bool bypassed, bool enforcing);
+
+struct promotion_server { /* as its lease_guard has just told */
+    bool bypassed, enforcing, in_recovery;
+    uint32_t timeline;
+    uint64_t lsn;
+};
+
+enum promotion_flaw {
+    PROMOTION_SOUND,
+    PROMOTION_GUARD_OPEN,   /* it would let writes through that no lease covers */
+    PROMOTION_DONE_ALREADY, /* it has reached the new timeline, and is a standby again */
+    PROMOTION_OLDER_COPY,   /* it holds less than the standby that was chosen */
+};
+
+/* What forbids pg_promote at this server. `enforced` is service_enforced(). The log has chosen `timeline` for a standby that held `target_lsn`. */
+enum promotion_flaw promotion_flaw(const struct promotion_server *server, bool enforced, uint32_t timeline,
+                                   uint64_t target_lsn);
+
+/* `node` has found that its standby at `site` has missed more than max_lag_seconds of writes, which the log may not know yet. True: it must not sever that
+ * standby, and so prevents its promotion. */
+bool promotion_forbids_sever(const struct state *s, const struct service *svc, site_id site, node_id node);
 
 /* The site to promote; SITE_NONE: none yet, and `why` says what is awaited.
  *

@@ -4,10 +4,8 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "core/gates.h"
-#include "core/partner.h"
 #include "core/plan.h"
-#include "core/standby.h"
+#include "core/promotion.h"
 
 #define CUT_OFF_ELECTIONS 3
 
@@ -39,15 +37,8 @@ static enum obstacle step_obstacle(const struct node *n, const struct attempt *a
 /* A new leader may begin a move before it has heard that this standby is no longer ready. A standby that is not severed is not promoted. */
 static bool would_lose_too_much(const struct node *n, const struct attempt *a)
 {
-    const struct service *svc = &n->state->services[a->service];
-    const struct operation *op = &svc->operation;
-
-    if (a->step != STEP_SEVER || partner_fences(svc) || !node_missed_too_much(n, a->service))
-        return false;
-    if (op->kind != OPERATION_FAILOVER)
-        return op->kind == OPERATION_PROMOTE && a->site == op->to && ((op->overrides >> GATE_READY) & 1u) == 0;
-    /* A further standby that the log knows to be unready is passed over anyway, and its position may show that the target lacks writes. */
-    return a->site == op->to || standby_ready(svc, a->site, state_member_slot(n->state, n->config.self));
+    return a->step == STEP_SEVER && node_missed_too_much(n, a->service) &&
+           promotion_forbids_sever(n->state, &n->state->services[a->service], a->site, n->config.self);
 }
 
 static void runner_begin(void *ctx, struct attempt *a)

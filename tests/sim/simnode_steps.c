@@ -142,14 +142,21 @@ static void do_fence(struct server *s, struct effect *e)
         e->result.instances[e->result.instance_count++] = e->instances[i];
 }
 
+static bool has_flaw(const struct server *s, const struct attempt *a)
+{
+    const struct promotion_server told = { .bypassed = s->guard.bypass || s->guard.break_glass,
+                                           .enforcing = true,
+                                           .in_recovery = s->in_recovery,
+                                           .timeline = s->wal.timeline,
+                                           .lsn = s->wal.lsn };
+
+    return promotion_flaw(&told, a->enforced, a->timeline, a->target_lsn) != PROMOTION_SOUND;
+}
+
 static void do_promote(struct server *s, struct effect *e)
 {
     if (s->unguarded) {
         text_set(e->result.detail, DETAIL_MAX_BYTES, "no guard answers");
-        return;
-    }
-    if (s->in_recovery && s->wal.timeline >= e->timeline) {
-        text_set(e->result.detail, DETAIL_MAX_BYTES, "it was promoted already, and is a standby since");
         return;
     }
     e->result.ok = true;
@@ -370,11 +377,10 @@ static void on_effect_due(void *ctx)
 
         if (why != NULL) {
             slot_end(n, slot, false, why);
-        } else if (a->step == STEP_PROMOTE &&
-                   promotion_guard_objection(a->enforced, s->guard.bypass || s->guard.break_glass, true) != NULL) {
-            slot_end(n, slot, false, "lease_guard is bypassed");
         } else if (!is_dns(&d->effect) && !s->running) {
             slot_end(n, slot, false, "no server runs here");
+        } else if (a->step == STEP_PROMOTE && has_flaw(s, a)) {
+            slot_end(n, slot, false, "this server must not be promoted");
         } else {
             world_on_effect(world_service_at(n->world, a->service), n, a->name);
             slot->asked = is_dns(&d->effect) || a->in_order ? 0 : s->guard.instance; /* its end is what is awaited */
