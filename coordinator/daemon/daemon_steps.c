@@ -11,7 +11,7 @@ static const char *objects_to_promotion(void *ctx, const struct attempt *a)
 {
     struct daemon *d = ctx;
 
-    return runner_promotion_objection(d->node.state, a, node_promises_hold(&d->node, a->service));
+    return node_promotion_objection(&d->node, a);
 }
 
 static const char *objects_to_switch_off(void *ctx, const struct attempt *a)

@@ -41,6 +41,14 @@ static bool would_lose_too_much(const struct node *n, const struct attempt *a)
            promotion_forbids_sever(n->state, &n->state->services[a->service], a->site, n->config.self);
 }
 
+/* During a freeze the service may have moved on, and somebody may have made this server a standby of the new primary. */
+const char *node_promotion_objection(const struct node *n, const struct attempt *a)
+{
+    if (node_has_just_woken(n))
+        return "this node has stood still, and may not know of a later move yet; the next attempt asks again";
+    return runner_promotion_objection(n->state, a, node_promises_hold(n, a->service));
+}
+
 static void runner_begin(void *ctx, struct attempt *a)
 {
     struct node *n = ctx;

@@ -371,9 +371,7 @@ static void on_effect_due(void *ctx)
 
     arena_enter(&n->arena);
     if (a != NULL && slot->number == d->effect.number) {
-        const char *why = a->step != STEP_PROMOTE
-                              ? NULL
-                              : runner_promotion_objection(n->node.state, a, node_promises_hold(&n->node, a->service));
+        const char *why = a->step != STEP_PROMOTE ? NULL : node_promotion_objection(&n->node, a);
 
         if (why != NULL) {
             slot_end(n, slot, false, why);

@@ -155,3 +155,35 @@ TEST(an_entry_from_before_a_second_freeze_is_no_news)
         end(w);
     }
 }
+
+static bool promotes(struct world *w)
+{
+    for (unsigned i = 0; i < EFFECTS_MAX; i++)
+        if (w->nodes[1]->effects[i].attempt != NULL && w->nodes[1]->effects[i].attempt->step == STEP_PROMOTE)
+            return true;
+    return false;
+}
+
+static bool takes_writes(struct world *w)
+{
+    return server_passes(&service(w)->servers[1]);
+}
+
+TEST(a_node_that_wakes_in_the_middle_of_a_promotion_first_catches_up)
+{
+    const struct world_options options = world_options_default();
+
+    for (uint64_t seed = 1; seed <= 3; seed++) {
+        struct world *w = boot(create_with(seed, &options));
+
+        site_kill(w, 0);
+        assert_true(world_run_until(w, promotes, 30 * SIM_US_PER_S));
+        simnode_pause(w->nodes[1]);
+        world_run(w, 1200 * SIM_US_PER_MS);
+        simnode_resume(w->nodes[1]);
+        world_run(w, 20 * SIM_US_PER_MS);
+        assert_true(service(w)->servers[1].in_recovery);
+        assert_true(world_run_until(w, takes_writes, 30 * SIM_US_PER_S));
+        end(w);
+    }
+}
