@@ -13,10 +13,13 @@
 #include "core/stand_down.h"
 #include "core/standby.h"
 
-/* A report of "enforcing" counts only while the service is enforced, and only if it was made since that last changed. */
+/* A report of "enforcing" counts only while the service is enforced, and only if it was made since that last changed. Nor does it count if it was made
+ * before the log learned of broken glass: the news may have overtaken it. */
 static struct enforcement believed(const struct service *svc, struct enforcement reported)
 {
     if (!service_enforced(svc) || reported.known_index < svc->enforced_index)
+        reported.enforcing = false;
+    if (reported.known_index < svc->glass_index)
         reported.enforcing = false;
     return reported;
 }
@@ -149,6 +152,7 @@ static bool admits_open_guard(const struct service *svc, const struct command_gr
 void fsm_glass_broken(struct state *s, struct service *svc)
 {
     svc->lease.enforcement.enforcing = false;
+    svc->glass_index = s->applied_index;
     certificate_void_guarded(&svc->proof);
     standby_primary_was_open(s, svc);
     partner_choose(s, svc, FACT_UNSYNCED_GUARD);

@@ -250,6 +250,7 @@ static void visit_service(struct codec *c, struct service *svc)
     visit_time(c, &svc->trail.newest_ms);
     codec_text(c, svc->paused_why.facts, PHRASE_MAX_BYTES);
     codec_u64(c, &svc->enforced_index);
+    codec_u64(c, &svc->glass_index);
     codec_site_or_none(c, &svc->primary);
     codec_u64(c, &svc->mark.system);
     codec_u32(c, &svc->mark.timeline);

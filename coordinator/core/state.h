@@ -103,6 +103,7 @@ struct service {
     struct phrase paused_why; /* "by alice via c1: kernel update" */
     uint64_t enforced_index;  /* the entry that last switched service_enforced(); 0: never */
     int64_t enforced_ms;      /* the time of that entry */
+    uint64_t glass_index;     /* the entry that last told of broken glass at the primary; 0: none has */
     int64_t restored_ms;      /* when a primary that lacked acknowledged writes was last accepted; 0: never */
     site_id primary;          /* SITE_NONE before the first grant */
     struct mark mark;

@@ -94,7 +94,8 @@ static void lease(struct beginning *b)
     const struct service *svc = &b->s->services[0];
     struct enforcement enforcing = { .enforcing = true,
                                      .instance = 0xa1,
-                                     .known_index = svc->enforced_index,
+                                     .known_index = svc->enforced_index > svc->glass_index ? svc->enforced_index
+                                                                                           : svc->glass_index,
                                      .holding = { .system = 7, .timeline = 1, .lsn = 9 } };
 
     c->grant.node = 1;

@@ -277,6 +277,19 @@ TEST_ON(a_site_whose_guard_was_opened_by_break_glass_says_so, struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "takes writes without a lease (lease_guard.break_glass?)"));
 }
 
+TEST_ON(a_request_that_this_news_has_overtaken_gets_no_lease, struct core *k)
+{
+    uint64_t before;
+
+    assert_accepted(core_expire(k), k);
+    before = k->state.applied_index;
+    assert_accepted(core_grant(k, A, false), k);
+    k->command.grant.enforcement.enforcing = true;
+    k->command.grant.enforcement.known_index = before;
+    assert_refused(core_apply(k), k);
+    assert_accepted(core_grant(k, A, true), k);
+}
+
 TEST_ON(a_report_of_an_old_setting_confesses_nothing, struct core *k)
 {
     struct command *c;
