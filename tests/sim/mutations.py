@@ -218,6 +218,11 @@ BY_SEEDS = {
             ('fencing/lease_guard/guard_rules.c', 'return (!g->bypass || g->clone) && !g->break_glass;', 'return false;'),
             ('fencing/lease_guard/guard_rules.c', 'return g->sealed ? (uint64_t)g->deadline_us : GUARD_CLOSED;', 'return (uint64_t)g->deadline_us;'),
         )),
+    'expiry_outlasts_the_glass': Mutant(
+        'an expiry stays a proof when the log learns that the glass was broken',
+        (
+            ('coordinator/core/fsm_lease.c', 'certificate_void_guarded(&svc->proof);', ';'),
+        )),
     'timeline_numbers_are_given_twice': Mutant(
         'a standby is promoted to the timeline that follows its own, whoever has made that one already',
         (

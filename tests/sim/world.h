@@ -88,7 +88,7 @@ struct world_service {
     struct holding told;   /* the furthest position that a primary has reported to the log */
     struct wal
         owed; /* the primary's last acknowledged write. It outlives that server's disk, and a move that may lose nothing. Lsn 0: none */
-    bool glass_broken;     /* break-glass was used since the last promotion */
+    bool glass_broken;     /* break-glass was used since the last promotion, and no later life has renewed */
     unsigned glass_grants; /* since the last time */
     bool in_sync;          /* status has said that a standby holds every acknowledged write */
     bool partner_was_read; /* set by a test: the holder has read the partner since the primary died */

@@ -119,7 +119,8 @@ void world_check_instant(struct world *w)
     }
 }
 
-/* A grant that was asked for before the glass was broken may come after it: the person who broke it answers for that epoch, too. */
+/* Until the log has a renewal of a later life of the server. A grant that was asked for before the glass was broken may come after it, and before any news of it:
+ * the person who broke it answers for that epoch, too. */
 static bool glass_may_explain(const struct world_service *ws)
 {
     return ws->glass_broken && ws->glass_grants <= 1;
@@ -378,11 +379,19 @@ static void on_renewed(struct world_service *ws, instance_id instance)
         s->renewed_us = server_now_us(s);
         if (!s->process.paused) /* the leader counts anew, and the guard's clock runs again */
             ws->frozen_epoch = 0;
-        if (s->guard.break_glass) {
+        if (!s->guard.break_glass && s->site == ws->primary)
+            ws->glass_broken = false;
+    }
+}
+
+/* A renewal, or a request for a grant, has told the log of this server. */
+static void on_reported(struct world_service *ws, instance_id instance)
+{
+    for (struct server *s = ws->servers; s < ws->servers + ws->world->server_count; s++)
+        if (s->guard.instance == instance && s->guard.break_glass) {
             s->glass_known = true;
             world_changed(ws);
         }
-    }
 }
 
 /* The leader counts the ttl from the last renewal. A later t0 does harm only if the site is cut off just then, which too few seeds meet. */
@@ -420,7 +429,10 @@ static void on_new_entry(struct world *w, const struct simnode *n, uint64_t inde
     w->entry_count++;
     if (c->kind == COMMAND_GRANT && accepted && lease_live(&n->node.state->services[c->grant.service].lease))
         on_told(world_service_at(w, c->grant.service), n->node.state, &c->grant.enforcement.holding);
+    if (c->kind == COMMAND_GRANT && accepted)
+        on_reported(world_service_at(w, c->grant.service), c->grant.enforcement.instance);
     if (c->kind == COMMAND_RENEW && accepted) {
+        on_reported(world_service_at(w, c->renew.service), c->renew.enforcement.instance);
         on_told(world_service_at(w, c->renew.service), n->node.state, &c->renew.enforcement.holding);
         on_renewed(world_service_at(w, c->renew.service), c->renew.enforcement.instance);
     }
