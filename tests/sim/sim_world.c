@@ -120,6 +120,7 @@ static bool run_seed(const struct run_options *run, uint64_t seed, struct totals
     options.early = seed % 5 == 4;
     options.others = seed % 9 == 5;
     options.one_system = seed % 3 == 1;
+    options.fence_leaves_running = seed % 17 < 4;
     options.votes_change = seed % 11 == 0;
     options.removals = seed % 13 == 4;
     options.guests = seed % 13 > 9 && options.replication != REPLICATION_ASYNC;

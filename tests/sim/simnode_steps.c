@@ -135,7 +135,7 @@ static void do_fence(struct server *s, struct effect *e)
     }
     if ((s->running && !s->in_recovery) || (e->in_order && s->ended))
         e->result.position = (struct position){ .known = true, .timeline = s->wal.timeline, .lsn = s->wal.lsn };
-    if (s->running && e->in_order)
+    if (s->running && e->in_order && !s->world->options.fence_leaves_running)
         server_end(s);
     e->result.ok = true;
     for (unsigned i = 0; i < e->instance_count; i++)

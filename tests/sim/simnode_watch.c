@@ -67,12 +67,12 @@ static void follow_primary(struct simnode *n, service_id service, site_id primar
         sight_primary_changed(&watch_of(n, service, site)->sight);
 }
 
-static void take(struct watch *watch, struct look_begun begun, enum look look, enum probe_outcome outcome,
+static bool take(struct watch *watch, struct look_begun begun, enum look look, enum probe_outcome outcome,
                  const struct postgres_view *view)
 {
     begun.look = look;
-    (void)sight_take(&watch->sight, service_of(watch), &begun,
-                     &(struct probe_result){ .outcome = outcome, .view = *view }, simnode_wall_ms(watch->node));
+    return sight_take(&watch->sight, service_of(watch), &begun,
+                      &(struct probe_result){ .outcome = outcome, .view = *view }, simnode_wall_ms(watch->node));
 }
 
 /* One request stands for all kinds of look. `reply` NULL: the connection was refused, or no answer came in time. */
@@ -82,6 +82,7 @@ static void look_ended(struct watch *watch, struct look_slot *slot, const struct
     struct simnode *n = watch->node;
     const struct service *svc = service_of(watch);
     enum probe_outcome read = reply != NULL ? reply->read : PROBE_FAILED;
+    bool wrote = false;
 
     slot->open = false;
     if (svc == NULL || n->fatal)
@@ -100,11 +101,11 @@ static void look_ended(struct watch *watch, struct look_slot *slot, const struct
         node_saw_server(&n->node, watch->service, watch->sight.site, reply->view.instance);
     take(watch, slot->begun, LOOK_READ_FRESH, read, &reply->view);
     if (slot->canary) {
-        take(watch, slot->begun, LOOK_CANARY, reply->canary, &reply->view);
+        wrote = take(watch, slot->begun, LOOK_CANARY, reply->canary, &reply->view) && reply->canary == PROBE_OK;
         take(watch, slot->begun, LOOK_HTTP, reply->application ? PROBE_OK : PROBE_FAILED, &reply->view);
     }
     take(watch, slot->begun, LOOK_READ_PERSISTENT, read, &reply->view);
-    if (slot->canary && reply->canary == PROBE_OK)
+    if (wrote)
         node_saw_write(&n->node, watch->service, watch->sight.site, slot->begun.epoch, slot->begun.looked_index);
     node_look_changed(&n->node, watch->service, watch->sight.site);
 }

@@ -43,6 +43,7 @@ struct world_options {
     bool votes_change;         /* people take and give votes; then no node is lost for good */
     bool removals;             /* people remove the last service and add it again; then no node is lost for good */
     bool guests;               /* no accept_vm_pause: a synchronous primary may freeze with its clock for many leases */
+    bool fence_leaves_running; /* a switchover only closes the old primary, as at a node without `rejoin:` */
     bool one_system;           /* all services have the same system identifier, as servers from one image do */
     uint16_t first_port;       /* of the servers of site 0, as the configuration names it */
     bool leaders_only;         /* the only faults change the leader: no service may move */
