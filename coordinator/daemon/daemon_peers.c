@@ -10,8 +10,8 @@
 #include "io/clock.h"
 
 #define MESSAGE_BYTES 1200
-#define TRIAL_US INT64_C(9000000) /* a name and a login take 7 s at most, and the wait for its turn 1.3 s */
-#define TRIALS_MAX 64             /* that this node makes at once for others */
+#define TRIAL_US INT64_C(9000000)             /* between two answers of a node: a name and a login take 7 s at most */
+#define TRIALS_MAX (SERVICES_MAX * SITES_MAX) /* open for others: all that one apply may ask. They begin in turn */
 #define TELL_US INT64_C(2000000)
 #define TROUBLE_US (3 * TELL_US) /* a warning that is not repeated ends */
 
@@ -20,7 +20,7 @@ struct daemon_trial { /* a trial login that this node asked of `node`, or makes 
     struct daemon_trial *next;
     node_id node;
     uint64_t number;
-    int64_t asked_us;
+    int64_t since_us; /* it was asked, or `node` has answered an earlier one */
     api_tried done;
     void *ctx;
 };
@@ -105,7 +105,7 @@ void daemon_try_place(void *ctx, node_id by, const struct site_config *place, bo
         struct daemon_trial *t = step_memory(sizeof *t);
 
         *t = (struct daemon_trial){
-            .next = d->trials, .node = by, .number = number, .asked_us = clock_now_us(), .done = done, .ctx = done_ctx
+            .next = d->trials, .node = by, .number = number, .since_us = clock_now_us(), .done = done, .ctx = done_ctx
         };
         d->trials = t; /* on_answer or daemon_peers_beat continues */
     } else {
@@ -157,8 +157,12 @@ static void on_answer(struct daemon *d, node_id from, struct codec *c)
     text_clean(err.text, strlen(err.text), false);
     while (*at != NULL && ((*at)->node != from || (*at)->number != number))
         at = &(*at)->next;
-    if (*at != NULL && message_is_whole(c))
-        trial_end(at, err.text[0] != '\0' ? &err : NULL);
+    if (*at == NULL || !message_is_whole(c))
+        return;
+    for (struct daemon_trial *later = d->trials; later != *at; later = later->next)
+        if (later->node == from) /* it has waited for its turn */
+            later->since_us = clock_now_us();
+    trial_end(at, err.text[0] != '\0' ? &err : NULL);
 }
 
 /* --- warnings --- */
@@ -261,7 +265,7 @@ void daemon_peers_beat(struct daemon *d)
     int64_t now_us = clock_now_us();
 
     for (struct daemon_trial **at = &d->trials; *at != NULL;)
-        if (now_us - (*at)->asked_us >= TRIAL_US)
+        if (now_us - (*at)->since_us >= TRIAL_US)
             trial_end(at, NULL); /* a node that is silent holds nothing up */
         else
             at = &(*at)->next;

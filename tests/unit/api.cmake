@@ -16,6 +16,8 @@ if(TARGET coord_api)
     coord_test(${name} unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/${name}.c LINKS core_fixture coord_api)
   endforeach()
   coord_test(test_daemon_describe unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_daemon_describe.c LINKS coord_daemon)
+  coord_test(test_daemon_peers unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_daemon_peers.c LINKS coord_daemon)
+  target_link_options(test_daemon_peers PRIVATE -Wl,--wrap=prober_try,--wrap=clock_now_us)
 endif()
 
 # What wakes people, against invented series: no server runs.
