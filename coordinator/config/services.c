@@ -357,13 +357,12 @@ void services_read(struct services_config *out, struct yaml *y, const struct ser
         check_steps(&r, c, c->takeover, c->takeover_count);
         check_others(&r, c, NULL);
         check_runbooks(&r, c);
-        services_check_drills(out, c, y);
-        services_check_names(out, c, y);
         check_requests(&r, c);
         check_notify(&r, c);
         check_timing(&r, c);
         check_uniqueness(&r, c);
     }
+    services_check_targets(out, y);
 }
 
 site_id services_offline_site(void *ctx, const char *name)

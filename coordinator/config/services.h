@@ -43,9 +43,7 @@ typedef void (*services_change)(void *ctx, const char *path, const char *before,
 size_t service_diff(const struct service_config *before, const struct service_config *after,
                     const struct services_context *context, services_change emit, void *ctx);
 
-/* For services_read: refuses each step of this service's drill runbooks that acts on the same target as any service's takeover. */
-void services_check_drills(const struct services_config *config, const struct service_config *c, struct yaml *y);
-/* For services_read: refuses a DNS name of this service that a service above it moves in the same zone. */
-void services_check_names(const struct services_config *config, const struct service_config *c, struct yaml *y);
+/* For services_read. Refuses each step of a drill that acts on the same target as any service's takeover, and a DNS name that two services move in the same zone. */
+void services_check_targets(const struct services_config *config, struct yaml *y);
 
 #endif

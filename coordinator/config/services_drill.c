@@ -8,6 +8,7 @@
 #include "core/stand_down.h"
 #include "io/json.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -45,69 +46,67 @@ static const char *shared_name(const struct json_t *drill, const struct json_t *
     return NULL;
 }
 
-static void compare(const struct takeover_step *drill, const struct takeover_step *real, const char *service,
-                    struct yaml *y)
+/* A step with its keys. Each step is compared with thousands of others, so its keys are read only once. */
+struct use {
+    const struct service_config *service;
+    const struct takeover_step *step;
+    const struct action *action;
+    struct json_t *keys;
+};
+
+struct uses {
+    size_t count;
+    struct use list[SERVICES_MAX * TAKEOVER_MAX * (1 + RUNBOOKS_MAX)];
+};
+
+static struct use use_of(const struct service_config *service, const struct takeover_step *step)
 {
-    struct error err = ERROR_NONE;
-    struct json_t *mine = json_read(drill->with, strlen(drill->with), &err);
-    struct json_t *theirs = json_read(real->with, strlen(real->with), &err);
-    const struct action *action = action_named(drill->action);
+    return (struct use){ service, step, action_named(step->action), json_read(step->with, strlen(step->with), NULL) };
+}
+
+static void compare(const struct use *drill, const struct use *real, struct yaml *y)
+{
     const char *name =
-        action->points_dns && action_named(real->action)->points_dns ? shared_name(mine, theirs, true) : NULL;
-    const char *target = action->target;
+        drill->action->points_dns && real->action->points_dns ? shared_name(drill->keys, real->keys, true) : NULL;
+    const char *target = drill->action->target;
 
     if (name != NULL)
-        yaml_error(y, drill->action, "%s is a name of service '%s': a drill needs a name of its own", name, service);
-    if (target != NULL && text_equal(real->action, drill->action)) {
-        const char *a = json_look_text(mine, target), *b = json_look_text(theirs, target);
+        yaml_error(y, drill->step->action, "%s is a name of service '%s': a drill needs a name of its own", name,
+                   real->service->name);
+    if (target != NULL && real->action == drill->action) {
+        const char *a = json_look_text(drill->keys, target), *b = json_look_text(real->keys, target);
 
         if (a == NULL || a[0] == '\0' || (b != NULL && text_equal(a, b)))
             yaml_error(
-                y, drill->action,
+                y, drill->step->action,
                 "step '%s' could act on production, like step '%s' of service '%s': a drill needs a `%s` of its own",
-                drill->name, real->name, service, target);
+                drill->step->name, real->step->name, real->service->name, target);
     }
-    json_free(mine);
-    json_free(theirs);
-}
-
-/* `on_leave` and `on_abort` stop the application, and a teardown may run at the site that has just become the primary. */
-static void compare_with_service(const struct takeover_step *drill, const struct service_config *real, struct yaml *y)
-{
-    for (unsigned i = 0; i < real->takeover_count; i++)
-        compare(drill, &real->takeover[i], real->name, y);
-    for (const struct runbook *book = real->runbooks; book < real->runbooks + real->runbook_count; book++)
-        for (unsigned i = 0; stand_down_is(real, book->name) && i < book->step_count; i++)
-            compare(drill, &book->steps[i], real->name, y);
 }
 
 /* The teardown must be able to remove what a step of drill-isolated makes, and must remove nothing else. */
-static void check_removable(const struct takeover_step *step, const struct action *action, const char *service,
-                            bool teardown, struct yaml *y)
+static void check_removable(const struct use *drill, bool teardown, struct yaml *y)
 {
-    struct json_t *keys = json_read(step->with, strlen(step->with), NULL);
-    const char *target = action->target != NULL ? json_look_text(keys, action->target) : NULL;
+    const char *target = drill->action->target != NULL ? json_look_text(drill->keys, drill->action->target) : NULL;
     struct error err = ERROR_NONE;
 
-    if (action->sound_in_drill(target, service, teardown, &err) != STATUS_OK)
-        yaml_error(y, step->action, "step '%s' %s", step->name, err.text);
-    json_free(keys);
+    if (drill->action->sound_in_drill(target, drill->service->name, teardown, &err) != STATUS_OK)
+        yaml_error(y, drill->step->action, "step '%s' %s", drill->step->name, err.text);
 }
 
-void services_check_drills(const struct services_config *config, const struct service_config *c, struct yaml *y)
+static void check_drills(const struct service_config *c, const struct uses *real, struct yaml *y)
 {
-    for (unsigned book = 0; book < c->runbook_count; book++) {
-        const struct runbook *runbook = &c->runbooks[book];
-        enum drill_part part = drill_part_of(runbook->name);
+    for (const struct runbook *book = c->runbooks; book < c->runbooks + c->runbook_count; book++) {
+        enum drill_part part = drill_part_of(book->name);
 
-        for (unsigned i = 0; part != PART_NONE && i < runbook->step_count; i++) {
-            const struct takeover_step *step = &runbook->steps[i];
-            const struct action *action = action_named(step->action);
+        for (unsigned i = 0; part != PART_NONE && i < book->step_count; i++) {
+            const struct use drill = use_of(c, &book->steps[i]);
 
-            for (unsigned k = 0; k < config->count; k++)
-                compare_with_service(step, &config->services[k], y);
-            if ((part == PART_ISOLATED || part == PART_TEARDOWN) && action->sound_in_drill != NULL)
-                check_removable(step, action, c->name, part == PART_TEARDOWN, y);
+            for (size_t k = 0; k < real->count; k++)
+                compare(&drill, &real->list[k], y);
+            if ((part == PART_ISOLATED || part == PART_TEARDOWN) && drill.action->sound_in_drill != NULL)
+                check_removable(&drill, part == PART_TEARDOWN, y);
+            json_free(drill.keys);
         }
     }
 }
@@ -121,25 +120,42 @@ static const char *zone_of(const struct json_t *keys)
 }
 
 /* The sentinel would give the name to the service that moves first, and the other one's step would fail for good. */
-static void compare_names(const struct takeover_step *step, const struct takeover_step *other, const char *service,
-                          struct yaml *y)
+static void check_name(const struct use *mine, const struct uses *takeovers, struct yaml *y)
 {
-    struct json_t *mine = json_read(step->with, strlen(step->with), NULL);
-    struct json_t *theirs = json_read(other->with, strlen(other->with), NULL);
-    const char *name = shared_name(mine, theirs, false);
+    for (const struct use *other = takeovers->list; other->service != mine->service; other++) {
+        const char *name = other->action->points_dns ? shared_name(mine->keys, other->keys, false) : NULL;
 
-    if (name != NULL && covers(zone_of(mine), zone_of(theirs), false))
-        yaml_error(y, step->action, "%s follows service '%s' already: give each service a name of its own", name,
-                   service);
-    json_free(mine);
-    json_free(theirs);
+        if (name != NULL && covers(zone_of(mine->keys), zone_of(other->keys), false))
+            yaml_error(y, mine->step->action, "%s follows service '%s' already: give each service a name of its own",
+                       name, other->service->name);
+    }
 }
 
-void services_check_names(const struct services_config *config, const struct service_config *c, struct yaml *y)
+static void add_uses(struct uses *uses, const struct service_config *c, const struct takeover_step *steps,
+                     unsigned count)
 {
-    for (const struct service_config *other = config->services; other < c; other++)
-        for (unsigned i = 0; i < c->takeover_count; i++)
-            for (unsigned k = 0; action_named(c->takeover[i].action)->points_dns && k < other->takeover_count; k++)
-                if (action_named(other->takeover[k].action)->points_dns)
-                    compare_names(&c->takeover[i], &other->takeover[k], other->name, y);
+    for (unsigned i = 0; i < count; i++)
+        uses->list[uses->count++] = use_of(c, &steps[i]);
+}
+
+void services_check_targets(const struct services_config *config, struct yaml *y)
+{
+    const struct service_config *const end = config->services + config->count;
+    struct uses *real = step_memory(sizeof *real);
+
+    for (const struct service_config *c = config->services; c < end; c++)
+        add_uses(real, c, c->takeover, c->takeover_count);
+    for (size_t i = 0; i < real->count; i++)
+        if (real->list[i].action->points_dns)
+            check_name(&real->list[i], real, y);
+    /* `on_leave` and `on_abort` stop the application, and a teardown may run at the site that has just become the primary. */
+    for (const struct service_config *c = config->services; c < end; c++)
+        for (const struct runbook *book = c->runbooks; book < c->runbooks + c->runbook_count; book++)
+            if (stand_down_is(c, book->name))
+                add_uses(real, c, book->steps, book->step_count);
+    for (const struct service_config *c = config->services; c < end; c++)
+        check_drills(c, real, y);
+    for (size_t i = 0; i < real->count; i++)
+        json_free(real->list[i].keys);
+    free(real);
 }
