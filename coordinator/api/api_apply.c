@@ -1,6 +1,6 @@
 /* Shows the applied services file, and applies a new one: one log entry for each service that changes. All entries are checked before the first is submitted,
  * so a file is applied whole or not at all. If the cluster changes meanwhile, the answer says at which service the apply stopped, and how many were applied
- * before. */
+ * before. A large file takes a second to read and compare, and the loop has leases to renew, so another thread does that. */
 #include "api/api_internal.h"
 
 #include "action/action.h"
@@ -15,6 +15,7 @@
 #include <string.h>
 
 #define FILE_NAME_MAX_BYTES 256
+#define WAITING_MAX 16    /* files that wait to be read */
 #define NO_BASE INT64_MIN /* the author names no version */
 #define AGAIN "coordctl diff -f FILE, then apply it again"
 
@@ -41,18 +42,30 @@ struct change {
 
 struct applying {
     struct api *api;
+    struct applying *next; /* in api->reading */
     struct http_exchange *x;
     char who[WHO_MAX_BYTES];
+    bool dry_run;
+    struct apply_request in;
+
+    uv_work_t work;
+    struct state *applied; /* a copy of the sites and the configuration, for the other thread */
+    struct services_context context;
+    struct raft_timing raft;
+    bool behind, leaderless; /* this node was, when the copy was made */
+
+    struct json_t *mistakes; /* the answer to a wrong file; NULL: it is sound */
     struct services_config *config;
     struct json_t *differences;
-    int64_t base_version;
     unsigned count, done;
     struct change changes[2 * SERVICES_MAX];
 };
 
 static void applying_free(struct applying *a)
 {
+    json_free(a->mistakes);
     json_free(a->differences);
+    free(a->applied);
     free(a->config);
     free(a);
 }
@@ -106,12 +119,11 @@ static bool has(const struct services_config *config, const char *name)
 }
 
 /* `was` is NULL for a new service, and `next` for one that is removed. */
-static void note_change(struct applying *a, const struct services_context *context, const struct service *was,
-                        const struct service_config *next)
+static void note_change(struct applying *a, const struct service *was, const struct service_config *next)
 {
     struct change *change = &a->changes[a->count];
 
-    if (service_diff(was != NULL ? &was->config : NULL, next, context, on_difference, a->differences) == 0)
+    if (service_diff(was != NULL ? &was->config : NULL, next, &a->context, on_difference, a->differences) == 0)
         return;
     *change = (struct change){ .replaces = was != NULL ? was->config_version : 0, .next = next };
     (void)text_copy(change->name, sizeof change->name, next != NULL ? next->name : was->config.name);
@@ -119,17 +131,17 @@ static void note_change(struct applying *a, const struct services_context *conte
 }
 
 /* Removals come first, to make room for new services. */
-static void compare(struct applying *a, const struct services_context *context)
+static void compare(struct applying *a)
 {
-    const struct state *s = api_state(a->api);
+    const struct state *s = a->applied;
 
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present && !has(a->config, s->services[i].config.name))
-            note_change(a, context, &s->services[i], NULL);
+            note_change(a, &s->services[i], NULL);
     for (unsigned i = 0; i < a->config->count; i++) {
         service_id service = state_service(s, a->config->services[i].name);
 
-        note_change(a, context, service != SERVICE_NONE ? &s->services[service] : NULL, &a->config->services[i]);
+        note_change(a, service != SERVICE_NONE ? &s->services[service] : NULL, &a->config->services[i]);
     }
 }
 
@@ -222,11 +234,11 @@ static bool refuses_base(const struct applying *a)
 {
     const struct state *s = api_state(a->api);
 
-    if (a->base_version == NO_BASE || (uint64_t)a->base_version == s->config_version)
+    if (a->in.base_version == NO_BASE || (uint64_t)a->in.base_version == s->config_version)
         return false;
     api_refuse(a->x, STATUS_REFUSED, AGAIN,
                "the configuration is at version %" PRIu64 " (by %s), yours starts from %" PRId64, s->config_version,
-               event_last_configurer(s, NULL).text, a->base_version);
+               event_last_configurer(s, NULL).text, a->in.base_version);
     return true;
 }
 
@@ -248,7 +260,7 @@ static void on_places_tried(void *ctx, bool all, const char *why)
 
 /* ---- the request ---- */
 
-static void answer_mistakes(struct http_exchange *x, const struct yaml *y)
+static struct json_t *mistakes_of(const struct yaml *y)
 {
     char *report = yaml_report(y);
     struct json_t *body = api_error(STATUS_INVALID, "correct the file; nothing was changed", report);
@@ -265,28 +277,27 @@ static void answer_mistakes(struct http_exchange *x, const struct yaml *y)
     }
     json_put(body, "errors", list);
     free(report);
-    api_answer(x, 400, body);
+    return body;
 }
 
 /* The file is sound. Takes `a`. */
-static void apply(struct applying *a, const struct services_context *context, bool dry_run, bool force)
+static void apply(struct applying *a)
 {
-    uint64_t version = api_state(a->api)->config_version;
+    const bool dry_run = a->dry_run;
     struct outcome refused;
 
-    compare(a, context);
-    if (api_self(a->api).behind && !dry_run) { /* a service that matches its old copy would be left out */
+    if (a->behind && !dry_run) { /* a service that matches its old copy would be left out */
         api_refuse(a->x, STATUS_NO_LEADER, "apply the file at another node",
                    "this node is behind the leader, so its copy of the configuration may be old; nothing was applied");
     } else if (!allowed(a, &refused) && !dry_run) {
         api_refuse(a->x, STATUS_REFUSED, NULL, "nothing was applied: %s", refused.reason);
-    } else if (a->count == 0 && !dry_run && api_self(a->api).leader == 0) { /* it may have missed another apply */
+    } else if (a->count == 0 && !dry_run && a->leaderless) { /* it may have missed another apply */
         api_refuse_submission(a->x, STATUS_NO_LEADER,
                               "the file matches this node's copy of the configuration, which may be old");
     } else if (a->count == 0 || dry_run) {
-        api_answer(a->x, 200, answer_body(version, false, refused.reason, a->differences));
+        api_answer(a->x, 200, answer_body(a->applied->config_version, false, refused.reason, a->differences));
         a->differences = NULL;
-    } else if (force) {
+    } else if (a->in.force[0] != '\0') {
         submit_next(a);
         return;
     } else {
@@ -296,55 +307,127 @@ static void apply(struct applying *a, const struct services_context *context, bo
     applying_free(a);
 }
 
-static void take_file(const struct api_call *c, const struct apply_request *in, bool dry_run)
+/* In the other thread. */
+static void read_file(uv_work_t *work)
 {
-    const struct state *s = api_state(c->api);
-    struct raft_timing raft = { .heartbeat_ms = s->election_ms / 5, .election_ms = s->election_ms }; /* as core/fsm */
-    struct services_context context = { action_site_names(s), &raft };
-    struct yaml *y = yaml_from_bytes(in->file[0] != '\0' ? in->file : "services.yaml", in->yaml, strlen(in->yaml));
-    struct applying *a = calloc(1, sizeof *a);
+    struct applying *a = work->data;
+    struct yaml *y =
+        yaml_from_bytes(a->in.file[0] != '\0' ? a->in.file : "services.yaml", a->in.yaml, strlen(a->in.yaml));
 
-    ASSERT(a != NULL);
-    a->api = c->api;
-    a->x = c->x;
-    a->base_version = in->base_version;
+    services_read(a->config, y, &a->context);
+    if (yaml_error_count(y) > 0)
+        a->mistakes = mistakes_of(y);
+    else
+        compare(a);
+    yaml_destroy(y);
+}
+
+static void read_next(struct api *api);
+
+/* What was applied since the copy is no different from what is applied during the trials: each entry names the version that it replaces. */
+static void on_file_read(uv_work_t *work, int status)
+{
+    struct applying *a = work->data;
+
+    ASSERT(status == 0); /* nobody cancels it */
+    a->api->reading = a->next;
+    read_next(a->api);
+    if (a->api->closing) {
+        api_refuse(a->x, STATUS_NO_LEADER, "apply the file at another node",
+                   "this node is being stopped; nothing was applied");
+    } else if (a->mistakes != NULL) {
+        api_answer(a->x, 400, a->mistakes);
+        a->mistakes = NULL;
+    } else if (!refuses_base(a)) {
+        apply(a);
+        return;
+    }
+    applying_free(a);
+}
+
+static struct state *copy_applied(const struct state *s)
+{
+    struct state *copy = calloc(1, sizeof *copy); /* what is not copied takes no memory */
+
+    ASSERT(copy != NULL);
+    memcpy(copy->sites, s->sites, sizeof copy->sites);
+    copy->config_version = s->config_version;
+    copy->service_end = s->service_end;
+    for (unsigned i = 0; i < s->service_end; i++) {
+        copy->services[i].present = s->services[i].present;
+        copy->services[i].config_version = s->services[i].config_version;
+        copy->services[i].config = s->services[i].config;
+    }
+    return copy;
+}
+
+/* One file at a time: Raft needs the other threads for its disk. */
+static void read_next(struct api *api)
+{
+    const struct state *s = api_state(api);
+    struct applying *a = api->reading;
+
+    if (a == NULL)
+        return;
+    a->applied = copy_applied(s);
+    a->behind = api_self(api).behind;
+    a->leaderless = api_self(api).leader == 0;
+    a->raft =
+        (struct raft_timing){ .heartbeat_ms = s->election_ms / 5, .election_ms = s->election_ms }; /* as core/fsm */
+    a->context = (struct services_context){ action_site_names(a->applied), &a->raft };
     a->config = calloc(1, sizeof *a->config);
     a->differences = json_make_array();
+    a->work.data = a;
     ASSERT(a->config != NULL);
-    api_who(c->request, a->who);
-    services_read(a->config, y, &context);
-    if (yaml_error_count(y) > 0) {
-        answer_mistakes(c->x, y);
-        applying_free(a);
-    } else if (refuses_base(a)) {
-        applying_free(a);
-    } else {
-        apply(a, &context, dry_run, in->force[0] != '\0');
-    }
-    yaml_destroy(y);
+    ASSERT(uv_queue_work(api->loop, &a->work, read_file, on_file_read) == 0);
+}
+
+/* True: takes `a`. False: the request is answered. */
+static bool joins_queue(const struct api_call *c, struct applying *a)
+{
+    const char *dry_run = http_parameter(c->request, "dry_run");
+    bool real = dry_run != NULL && text_equal(dry_run, "0");
+    struct applying **end = &c->api->reading;
+    unsigned waiting = 0;
+
+    a->dry_run = dry_run != NULL && text_equal(dry_run, "1");
+    for (; *end != NULL; end = &(*end)->next)
+        waiting++;
+    if (a->in.force[0] != '\0' && !text_equal(a->in.force, "address"))
+        api_refuse(c->x, STATUS_INVALID, NULL, "force: expected address, got '%s'", a->in.force);
+    else if (c->request->parameter_count !=
+             (a->dry_run || real ? 1 : 0)) /* a misspelt dry run must not apply the file */
+        api_refuse(c->x, STATUS_INVALID, NULL, "the query may only be dry_run=1 or dry_run=0");
+    else if (waiting == WAITING_MAX)
+        api_refuse(c->x, STATUS_FULL, "try again in a moment", "%d other files wait to be read; nothing was applied",
+                   WAITING_MAX);
+    else
+        *end = a;
+    return *end == a;
 }
 
 void api_config_apply(const struct api_call *c)
 {
-    const char *dry_run = http_parameter(c->request, "dry_run");
-    bool dry = dry_run != NULL && text_equal(dry_run, "1"), real = dry_run != NULL && text_equal(dry_run, "0");
-    struct apply_request *in = calloc(1, sizeof *in);
+    struct applying *a = calloc(1, sizeof *a);
     struct error err = ERROR_NONE;
     struct json_t *body = json_read(c->request->body, c->request->body_bytes, &err);
+    bool queued = false;
 
-    ASSERT(in != NULL);
-    in->base_version = NO_BASE;
+    ASSERT(a != NULL);
+    a->api = c->api;
+    a->x = c->x;
+    a->in.base_version = NO_BASE;
+    api_who(c->request, a->who);
     if (api_state(c->api)->cluster_id == 0)
         api_refuse(c->x, STATUS_NO_LEADER, "wait until the nodes have elected a leader; coordctl status",
                    "the cluster has no first entry yet: its sites are not known");
-    else if (body == NULL || json_to_record(body, &apply_record, in, &err) != STATUS_OK)
+    else if (body == NULL || json_to_record(body, &apply_record, &a->in, &err) != STATUS_OK)
         api_refuse(c->x, STATUS_INVALID, NULL, "%s", err.text);
-    else if (in->force[0] != '\0' && !text_equal(in->force, "address"))
-        api_refuse(c->x, STATUS_INVALID, NULL, "force: expected address, got '%s'", in->force);
-    else if (c->request->parameter_count != (dry || real ? 1 : 0)) /* a misspelt dry run must not apply the file */
-        api_refuse(c->x, STATUS_INVALID, NULL, "the query may only be dry_run=1 or dry_run=0");
     else
-        take_file(c, in, dry);
+        queued = joins_queue(c, a);
     json_free(body);
-    free(in);
+    if (!queued)
+        applying_free(a);
+    else if (c->api->reading == a)
+        read_next(c->api);
 }

@@ -12,6 +12,7 @@
 #define API_STREAMS_OF_ONE 8 /* event streams per client name: half of its connections (io/http_server.h) */
 
 struct services_config; /* config/services.h */
+struct applying;
 struct follower;
 struct api_submission;
 
@@ -22,6 +23,7 @@ struct api {
     struct http_server *checks;  /* NULL: none */
     struct follower *followers;  /* of the events */
     struct api_submission *held; /* submissions that wait for this node to apply them */
+    struct applying *reading;    /* services files: the first is being read, the others wait */
     uv_timer_t hold;
     struct refusals refusals; /* keeps the same refusal from being logged again and again */
     uint64_t refused_connections, refused_requests;

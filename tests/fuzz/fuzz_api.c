@@ -167,6 +167,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         memcpy(request + length, in.at, in.left);
     fuzz_peer_open(&peer, &loop, api->http);
     fuzz_peer_send(&peer, request, (size_t)length + in.left);
+    while (api->reading != NULL) /* another thread reads a services file */
+        (void)uv_run(&loop, UV_RUN_ONCE);
     answer_submission();
     followed = api->followers != NULL;
     fuzz_peer_end(&peer);
