@@ -114,7 +114,7 @@ def run_tidy() -> Result:
 def run_bench() -> Result:
     built = build(SOURCE, "release", (*PROGRAMS, "lab_relay"))
     result = Result()
-    for name, *words in (("failover",), ("switchover",), ("disasters", "postmaster killed"), ("false_alarms",), ("services",), ("many_failovers",), ("probes",)):
+    for name, *words in (("failover",), ("switchover",), ("disasters", "postmaster killed"), ("false_alarms",), ("services",), ("services", "--services", "250", "--plan"), ("many_failovers",), ("probes",)):
         ended = subprocess.run([str(SOURCE / "tests/bench" / name), "--build", str(built), *words], cwd=SOURCE, check=False).returncode
         result.add(Result(passed=1) if ended == 0 else Result(failed=[f"bench: {name}"]))
     return result

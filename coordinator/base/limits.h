@@ -14,6 +14,6 @@
 #define ENTRY_MAX_BYTES (64 * 1024) /* one Raft entry; libraft has no limit of its own */
 
 _Static_assert(NODES_MAX *(ADDRESS_MAX_BYTES + 32) < 4096, "the configuration entry must fit one disk block");
-#define HTTP_BODY_MAX_BYTES (1280 * 1024) /* of a request: a services file as a JSON text */
+#define HTTP_BODY_MAX_BYTES (5 * 1024 * 1024) /* of a request: a services file as a JSON text */
 
 #endif

@@ -357,9 +357,11 @@ char *ctl_read_file(const struct ctl *ctl, const char *path, size_t max_bytes, i
     FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
     char *bytes = malloc(max_bytes + 1);
     size_t length = 0;
+    char too_long[40];
     const char *why = NULL;
 
     ASSERT(bytes != NULL);
+    text_set(too_long, sizeof too_long, "it has more than %zu KiB", max_bytes / 1024);
     if (file == NULL) {
         why = strerror(errno);
     } else {
@@ -367,7 +369,7 @@ char *ctl_read_file(const struct ctl *ctl, const char *path, size_t max_bytes, i
         if (ferror(file) != 0)
             why = strerror(errno);
         else if (length > max_bytes)
-            why = "it is too long";
+            why = too_long;
         else if (memchr(bytes, '\0', length) != NULL)
             why = "it is no text: it holds a NUL";
         if (file != stdin)

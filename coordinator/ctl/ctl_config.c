@@ -10,7 +10,7 @@
 #define LOOK_MS 200u
 #define APPLY_MS_DEFAULT 60000 /* the node tries the servers that are new in the file, 50 a second */
 #define FIRST_ENTRY_LOOKS 50u
-#define FILE_MAX_BYTES (1024 * 1024) /* as text in a JSON body it must stay below the server's limit */
+#define FILE_MAX_BYTES (4 * 1024 * 1024) /* as text in a JSON body it must stay below the server's limit */
 
 static void print_changes(const struct ctl *ctl, const struct json_t *changes)
 {

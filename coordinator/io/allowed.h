@@ -9,11 +9,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define ALLOWED_PROGRAMS_MAX SERVICES_MAX
+#define ALLOWED_PROGRAMS_MAX 255 /* one for each service, and a few; a list counts in one byte */
 #define ALLOWED_WORDS_MAX 16
 #define ALLOWED_WORD_MAX_BYTES 256
-#define ALLOWED_SECRETS_MAX 64 /* a password for each service, and some keys */
-#define ALLOWED_HOSTS_MAX 24
+#define ALLOWED_SECRETS_MAX 255 /* likewise */
+#define ALLOWED_HOSTS_MAX 128   /* of one secret, which many services may share */
 #define ALLOWED_HOST_MAX_BYTES 128
 #define ALLOWED_LISTS_MAX 4 /* actions that have a list of their own */
 #define ALLOWED_ITEMS_MAX 16

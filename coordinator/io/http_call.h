@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define HTTP_CALL_BODY_MAX_BYTES (8 * 1024 * 1024)
+#define HTTP_CALL_BODY_MAX_BYTES (32 * 1024 * 1024) /* the first apply of 250 large services lists 100,000 changes */
 
 struct http_call_request {
     const char *socket_path;

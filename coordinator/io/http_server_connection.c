@@ -15,6 +15,7 @@
 
 /* Upper bound of a request, including the framing that no callback counts: chunk sizes and extensions, empty lines. */
 #define REQUEST_MAX_BYTES (HTTP_TARGET_MAX_BYTES + HTTP_HEADERS_MAX_BYTES + HTTP_BODY_MAX_BYTES + 65536)
+#define STRANGERS_BODY_MAX_BYTES 65536
 
 static void connection_next(struct connection *c);
 
@@ -212,11 +213,17 @@ static int on_header_bytes(llhttp_t *parser, const char *at, size_t length)
     return HPE_OK;
 }
 
+/* Hundreds of strangers may wait at the door, and none of them may apply a file. */
+static size_t body_max_bytes(const struct connection *c)
+{
+    return c->at_door && c->request.identity.kind == TLS_NOBODY ? STRANGERS_BODY_MAX_BYTES : HTTP_BODY_MAX_BYTES;
+}
+
 static int on_headers_complete(llhttp_t *parser)
 {
     struct connection *c = parser->data;
 
-    if (parser->content_length > HTTP_BODY_MAX_BYTES)
+    if (parser->content_length > body_max_bytes(c))
         return parser_refuse(c, 413, "the body is too long");
     return HPE_OK;
 }
@@ -225,7 +232,7 @@ static int on_body(llhttp_t *parser, const char *at, size_t length)
 {
     struct connection *c = parser->data;
 
-    if (c->body_bytes + length > HTTP_BODY_MAX_BYTES)
+    if (c->body_bytes + length > body_max_bytes(c))
         return parser_refuse(c, 413, "the body is too long");
     if (c->body_bytes + length > c->body_capacity) {
         c->body_capacity = 2 * (c->body_bytes + length);

@@ -169,7 +169,7 @@ TEST(a_request_that_no_node_would_take_is_not_sent)
     memset(body, ' ', HTTP_BODY_MAX_BYTES + 1);
     body[HTTP_BODY_MAX_BYTES + 1] = '\0';
     assert_int_equal(http_call(&request, &answer, &err), STATUS_INVALID);
-    assert_string_equal(err.text, "the request has 1310721 bytes, and a node takes 1310720");
+    assert_string_equal(err.text, "the request has 5242881 bytes, and a node takes 5242880");
     free(body);
 }
 

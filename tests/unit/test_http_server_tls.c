@@ -181,6 +181,23 @@ TEST(a_long_body_arrives_whole)
     free(request);
 }
 
+TEST(a_stranger_may_send_none)
+{
+    static const char request[] = "POST /big HTTP/1.1\r\nHost: h\r\nContent-Length: 65537\r\n\r\n";
+    char said[200] = "";
+    int fd;
+
+    begin_port((struct http_server_options){ 0 }, NULL);
+    fd = dial_port();
+    assert_true(put(fd, request, strlen(request)));
+    for (int64_t until_us = clock_now_us() + PATIENCE_US; read(fd, said, sizeof said - 1) < 0;
+         (void)uv_run(&loop, UV_RUN_NOWAIT))
+        assert_true(clock_now_us() < until_us);
+    assert_says(said, "HTTP/1.1 413");
+    (void)close(fd);
+    end();
+}
+
 /* More requests in one record than are answered at once: each waits for the answer to the one before, none is lost. */
 TEST(requests_in_one_record_are_answered_one_by_one)
 {
