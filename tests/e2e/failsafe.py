@@ -205,6 +205,7 @@ def return_beside_a_stand_in(stage: Stage) -> Path:
     lab.await_leader()
     stage.await_health("critical", "gets no lease until you choose")
     stage.expect("a pause would open" in stage.ctl_refused("site-c", "pause", "app", "--reason", "habit"), "a pause is refused")
+    stage.expect("has stood in for it" in stage.ctl_refused("site-c", "promote", "site-a"), "the closed primary is not called promoted")
     server.stop()
     lab.node("b1").start()
     stage.await_health("critical", "site-b may have taken writes")

@@ -4,6 +4,7 @@ from __future__ import annotations
 import re
 import shutil
 import time
+from pathlib import Path
 from typing import Callable
 
 from lab.files import edit
@@ -125,8 +126,8 @@ def a_copied_break_glass_file_holds_up_no_restart_and_no_rejoin(stage: Stage) ->
 def a_service_that_is_added_again_during_its_rejoin_does_not_move_there(stage: Stage) -> None:
     """The log has forgotten that coord-rejoin runs, and that program may still stop the server and rewind it."""
     lab, node, program = stage.lab, stage.lab.node("site-c"), stage.lab.work / "bin/coord-rejoin"
-    real = program.rename(program.with_suffix(".real"))
-    program.write_text(f'#!/bin/sh\n{real} "$@" && sleep 600\n', encoding="utf-8")
+    real, pid_file = program.rename(program.with_suffix(".real")), lab.server("site-a").data_dir.with_suffix(".sleeps")
+    program.write_text(f'#!/bin/sh\n{real} "$@" && {{ [ $# -le 5 ] || echo $$ >{pid_file}; sleep 600; }}\n', encoding="utf-8")
     program.chmod(0o755)
     lab.with_nothing_under_way(lab.a.kill)
     stage.moved()
@@ -153,6 +154,11 @@ def a_service_that_is_added_again_during_its_rejoin_does_not_move_there(stage: S
     lab.processes.run([str(BIN / "pg_ctl"), "stop", "-D", str(lab.server("site-a").data_dir)], user=USER)
     time.sleep(8)  # a standby that receives nothing is looked at for another rejoin, every 5 s
     stage.expect(lab.node("site-a").alive(), "the node beside it goes on")
+
+    logged = lab.node("site-a").log.stat().st_size
+    lab.until(lambda: node.ctl_text("rejoin", "site-a"), 30, "the order taken")
+    lab.node("site-a").await_log("an earlier rejoin was still running", logged, 15)
+    lab.until(lambda: not Path("/proc", pid_file.read_text(encoding="ascii").strip()).exists(), 15, "the end of that program")
 
 
 @scenario(restarts=True, rejoins=True)

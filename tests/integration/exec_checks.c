@@ -1,6 +1,7 @@
 /* The part of test_exec_steps that checks steps before they are needed, and that looks at an attempt's deadline. */
 #include "base/text.h"
 #include "io/clock.h"
+#include "io/log.h"
 #include "tests/integration/exec_rig.h"
 #include "tests/integration/script_server.h"
 #include "tests/test.h"
@@ -130,4 +131,26 @@ void an_attempt_whose_failure_counts_gets_all_its_time(void **state)
     step->on_failure = ON_FAILURE_CONTINUE;
     assert_int_equal(run_alone(exec_begin)->deadline_ms, WITHIN_MS);
     step->on_failure = ON_FAILURE_RETRY;
+}
+
+static void count_warnings(void *ctx, enum log_level level, const char *line)
+{
+    *(unsigned *)ctx += level == LOG_LEVEL_WARNING && strstr(line, "event=program_may_live_on") != NULL;
+}
+
+void a_program_that_may_outlive_its_attempt_is_logged(void **state)
+{
+    static unsigned count;
+
+    (void)state;
+    allowed_here.programs[0] =
+        (struct allowed_program){ .name = "orphan", .word_count = 3, .run = { "/bin/sh", "-c", "kill -KILL $PPID" } };
+    allowed_here.program_count = 1;
+    takeover("run", "{\"program\": \"orphan\"}");
+    log_set_sink(count_warnings, &count);
+    log_set_level(LOG_LEVEL_WARNING);
+    must_fail(node_b, STEP_TAKEOVER, SITE_B, "descendants of it may be alive");
+    log_set_level(LOG_LEVEL_ERROR);
+    log_set_sink(NULL, NULL);
+    assert_int_equal(count, 1);
 }
