@@ -268,6 +268,13 @@ static int64_t lacks_since_ms(const struct service *svc, const struct operation 
     return unreceived_ms != 0 && unreceived_ms < op->renewed_ms ? unreceived_ms : op->renewed_ms;
 }
 
+/* A primary that writes without a lease may go on from the sever to the fence. The two begin together, so a fence that ends at once holds no failover up. */
+static bool may_have_missed_too_much(const struct service *svc, const struct step_run *sever,
+                                     const struct step_run *fence)
+{
+    return svc->views[sever->site].behind || fence->ended_ms - sever->assigned_ms > (int64_t)svc->config.max_lag_ms;
+}
+
 /* A primary that does not enforce its lease, as after a pause, serves the clients at its own site while it is cut off. Nobody sees that, so the standby stays
  * ready. Only the fence tells of those writes, when the site is back. */
 bool promotion_lacks_unleased_writes(const struct state *s, const struct operation *op, const struct step_run *standby)
@@ -281,11 +288,8 @@ bool promotion_lacks_unleased_writes(const struct state *s, const struct operati
         return false;
     if (fence->ended_ms - lacks_since_ms(svc, op, standby->site) <= (int64_t)svc->config.max_lag_ms)
         return false;
-    /* The server has stopped. Only a node that was in contact has told when. A server that was seen to write without a lease may also have done so
-     * from the sever to the fence. The two begin together, so a fence that ends at once must not hold the failover up. */
-    if (!fence->position.known)
-        return holder_was_away(s, svc) ||
-               (service_vetoed(svc) && fence->ended_ms - standby->assigned_ms > (int64_t)svc->config.max_lag_ms);
+    if (!fence->position.known) /* the server has stopped, and only a node that was in contact has told when */
+        return holder_was_away(s, svc) || (service_vetoed(svc) && may_have_missed_too_much(svc, standby, fence));
     return standby->position.known && ahead(&fence->position, &standby->position);
 }
 

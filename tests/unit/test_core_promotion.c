@@ -371,6 +371,8 @@ TEST_ON(a_stopped_primary_without_a_lease_is_replaced_only_if_its_node_has_staye
     assert_int_equal(candidate(k), SITE_NONE);
     core_operation(k)->runs[core_run(k, STEP_SEVER, B)].assigned_ms = k->now_ms - 50; /* severed beside the fence */
     assert_int_equal(candidate(k), B);
+    core_app(k)->views[B].behind = true; /* its stream had ended long before */
+    assert_true(promotion_lacks_too_much(&k->state, core_operation(k)));
 }
 
 TEST_ON(what_a_primary_wrote_without_a_lease_is_not_known_after_a_persons_word, struct core *k)
