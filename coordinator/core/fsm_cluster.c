@@ -278,7 +278,7 @@ static void obstacle_changed(struct state *s, const struct command_opinion *in, 
         now == OBSTACLE_DATABASE || now == OBSTACLE_OTHER_SERVICE || now == OBSTACLE_LACKS || now == OBSTACLE_STRANDED;
 
     if ((now == OBSTACLE_OPEN || now == OBSTACLE_GLASS_FILE) && in->node == svc->lease.holder &&
-        in->site == svc->lease.site && svc->lease.enforcement.enforcing)
+        in->site == svc->lease.site)
         fsm_glass_broken(s, svc);
     if (in->node != svc->views[in->site].executor)
         return; /* the event would name the site, whose server is another */

@@ -151,8 +151,10 @@ static bool admits_open_guard(const struct service *svc, const struct command_gr
 
 void fsm_glass_broken(struct state *s, struct service *svc)
 {
-    svc->lease.enforcement.enforcing = false;
     svc->glass_index = s->applied_index;
+    if (!svc->lease.enforcement.enforcing)
+        return;
+    svc->lease.enforcement.enforcing = false;
     certificate_void_guarded(&svc->proof);
     standby_primary_was_open(s, svc);
     partner_choose(s, svc, FACT_UNSYNCED_GUARD);
