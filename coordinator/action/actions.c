@@ -21,9 +21,9 @@ const struct action *const actions[] = { ACTIONS(LISTED) NULL };
 
 const struct record *const *action_records(void)
 {
-    static const struct record *records[ACTION_COUNT + 1]; /* each call writes the same values */
+    static const struct record *records[ACTION_COUNT + 1]; /* written once: later another thread may be reading it */
 
-    for (size_t i = 0; i < ACTION_COUNT; i++)
+    for (size_t i = 0; i < ACTION_COUNT && records[i] == NULL; i++)
         records[i] = actions[i]->with;
     return records;
 }

@@ -234,11 +234,18 @@ static bool refuses_base(const struct applying *a)
 {
     const struct state *s = api_state(a->api);
 
-    if (a->in.base_version == NO_BASE || (uint64_t)a->in.base_version == s->config_version)
+    if (a->in.base_version == NO_BASE)
         return false;
-    api_refuse(a->x, STATUS_REFUSED, AGAIN,
-               "the configuration is at version %" PRIu64 " (by %s), yours starts from %" PRId64, s->config_version,
-               event_last_configurer(s, NULL).text, a->in.base_version);
+    if ((uint64_t)a->in.base_version != s->config_version)
+        api_refuse(a->x, STATUS_REFUSED, AGAIN,
+                   "the configuration is at version %" PRIu64 " (by %s), yours starts from %" PRId64, s->config_version,
+                   event_last_configurer(s, NULL).text, a->in.base_version);
+    else if (a->applied->config_version != s->config_version)
+        api_refuse(a->x, STATUS_REFUSED, "apply it again",
+                   "this node got version %" PRIu64 " only after it had begun to compare; nothing was applied",
+                   s->config_version);
+    else
+        return false;
     return true;
 }
 
@@ -324,6 +331,12 @@ static void read_file(uv_work_t *work)
 
 static void read_next(struct api *api);
 
+static void refuse_at_the_end(const struct applying *a)
+{
+    api_refuse(a->x, STATUS_NO_LEADER, "apply the file at another node",
+               "this node is being stopped; nothing was applied");
+}
+
 /* What was applied since the copy is no different from what is applied during the trials: each entry names the version that it replaces. */
 static void on_file_read(uv_work_t *work, int status)
 {
@@ -333,8 +346,7 @@ static void on_file_read(uv_work_t *work, int status)
     a->api->reading = a->next;
     read_next(a->api);
     if (a->api->closing) {
-        api_refuse(a->x, STATUS_NO_LEADER, "apply the file at another node",
-                   "this node is being stopped; nothing was applied");
+        refuse_at_the_end(a);
     } else if (a->mistakes != NULL) {
         api_answer(a->x, 400, a->mistakes);
         a->mistakes = NULL;
@@ -367,6 +379,11 @@ static void read_next(struct api *api)
     const struct state *s = api_state(api);
     struct applying *a = api->reading;
 
+    for (; a != NULL && api->closing; a = api->reading) {
+        api->reading = a->next;
+        refuse_at_the_end(a);
+        applying_free(a);
+    }
     if (a == NULL)
         return;
     a->applied = copy_applied(s);
