@@ -15,7 +15,7 @@
 
 /* Upper bound of a request, including the framing that no callback counts: chunk sizes and extensions, empty lines. */
 #define REQUEST_MAX_BYTES (HTTP_TARGET_MAX_BYTES + HTTP_HEADERS_MAX_BYTES + HTTP_BODY_MAX_BYTES + 65536)
-#define STRANGERS_BODY_MAX_BYTES 65536
+#define SMALL_BODY_MAX_BYTES 65536
 
 static void connection_next(struct connection *c);
 
@@ -213,10 +213,17 @@ static int on_header_bytes(llhttp_t *parser, const char *at, size_t length)
     return HPE_OK;
 }
 
-/* Hundreds of strangers may wait at the door, and none of them may apply a file. */
+/* Only a services file is large. Hundreds of peers that may not apply one can be connected at once. */
 static size_t body_max_bytes(const struct connection *c)
 {
-    return c->at_door && c->request.identity.kind == TLS_NOBODY ? STRANGERS_BODY_MAX_BYTES : HTTP_BODY_MAX_BYTES;
+    return c->request.way == HTTP_LOCAL || c->request.identity.kind == TLS_OPERATOR ? HTTP_BODY_MAX_BYTES
+                                                                                    : SMALL_BODY_MAX_BYTES;
+}
+
+static const char *too_long(const struct connection *c)
+{
+    return body_max_bytes(c) == HTTP_BODY_MAX_BYTES ? "the body is too long"
+                                                    : "the body is too long for anybody but an operator";
 }
 
 static int on_headers_complete(llhttp_t *parser)
@@ -224,7 +231,7 @@ static int on_headers_complete(llhttp_t *parser)
     struct connection *c = parser->data;
 
     if (parser->content_length > body_max_bytes(c))
-        return parser_refuse(c, 413, "the body is too long");
+        return parser_refuse(c, 413, too_long(c));
     return HPE_OK;
 }
 
@@ -233,7 +240,7 @@ static int on_body(llhttp_t *parser, const char *at, size_t length)
     struct connection *c = parser->data;
 
     if (c->body_bytes + length > body_max_bytes(c))
-        return parser_refuse(c, 413, "the body is too long");
+        return parser_refuse(c, 413, too_long(c));
     if (c->body_bytes + length > c->body_capacity) {
         c->body_capacity = 2 * (c->body_bytes + length);
         c->body = realloc(c->body, c->body_capacity + 1);
