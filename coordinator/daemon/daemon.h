@@ -102,6 +102,7 @@ struct daemon {
     const struct node_config *config; /* the caller's: a copy would cost megabytes */
     uv_loop_t loop;
     struct node node;
+    struct child_pace child_pace;
     int64_t started_us;
     struct command_cluster_init first; /* the cluster as this node's file has it */
     struct node_uv *raft, *closing_raft;

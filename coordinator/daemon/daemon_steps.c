@@ -70,22 +70,24 @@ static bool dns_is_checked(void *ctx, service_id service)
 
 struct step_env daemon_step_env(struct daemon *d, const char *supervise_path)
 {
-    return (struct step_env){ .loop = &d->loop,
-                              .resolver = d->resolver,
-                              .child = { .supervise_path = supervise_path, .grace_ms = CHILD_GRACE_MS },
-                              .allowed = &d->config->allowed,
-                              .self = d->config->id,
-                              .state_dir = d->config->data_dir,
-                              .locals = d->config->local,
-                              .local_count = d->config->local_count,
-                              .ctx = d,
-                              .switch_off_objection = objects_to_switch_off,
-                              .promotion_objection = objects_to_promotion,
-                              .target_is_ready = target_is_ready,
-                              .host_finding = host_finding,
-                              .checks_dns_passed = dns_is_checked,
-                              .guard_lsn = guard_lsn,
-                              .rejoin_flaw = rejoin_flaw,
-                              .rejoin_trial = rejoin_trial,
-                              .last_primary_lsn = last_primary_lsn };
+    return (struct step_env){
+        .loop = &d->loop,
+        .resolver = d->resolver,
+        .child = { .supervise_path = supervise_path, .grace_ms = CHILD_GRACE_MS, .pace = &d->child_pace },
+        .allowed = &d->config->allowed,
+        .self = d->config->id,
+        .state_dir = d->config->data_dir,
+        .locals = d->config->local,
+        .local_count = d->config->local_count,
+        .ctx = d,
+        .switch_off_objection = objects_to_switch_off,
+        .promotion_objection = objects_to_promotion,
+        .target_is_ready = target_is_ready,
+        .host_finding = host_finding,
+        .checks_dns_passed = dns_is_checked,
+        .guard_lsn = guard_lsn,
+        .rejoin_flaw = rejoin_flaw,
+        .rejoin_trial = rejoin_trial,
+        .last_primary_lsn = last_primary_lsn
+    };
 }

@@ -21,7 +21,8 @@ extern char **environ;
 /* Added to deadline and grace. Longer than the supervisor waits for a process that survives SIGKILL. */
 #define SUPERVISOR_LATE_MS 8000
 #define CONTROL_TEXT_MAX 256
-#define INHERITED_MAX 4 /* variables of coordd's own */
+#define REST_MAX_US 50000 /* a start may seem to take hours, if this process was frozen meanwhile */
+#define INHERITED_MAX 4   /* variables of coordd's own */
 
 enum { PIPE_IN, PIPE_OUT, PIPE_ERR, PIPE_CONTROL, PIPE_COUNT };
 
@@ -41,7 +42,9 @@ struct child {
     bool supervisor_late;
     uint32_t grace_ms;
     uint32_t deadline_ms;
-    int64_t begun_us;
+    int64_t t0_us, begun_us;
+    struct child_pace *pace;
+    char *args[CHILD_ARGS_MAX + 5], *env[CHILD_ENV_MAX + INHERITED_MAX + 1]; /* the supervisor's; owned */
     char *stdin_text;
     size_t stdin_bytes;
     char program[PATH_MAX];
@@ -135,6 +138,14 @@ static void stdin_wipe(struct child *c)
     c->stdin_text = NULL;
 }
 
+static void words_wipe(char **words)
+{
+    for (; *words != NULL; words++) {
+        explicit_bzero(*words, strlen(*words));
+        free(*words);
+    }
+}
+
 static void on_closed(uv_handle_t *handle)
 {
     struct child *c = handle->data;
@@ -142,6 +153,8 @@ static void on_closed(uv_handle_t *handle)
     if (--c->open_count > 0)
         return;
     stdin_wipe(c);
+    words_wipe(c->args);
+    words_wipe(c->env);
     c->result.output = tail_finish(&c->output);
     c->result.errors = tail_finish(&c->errors);
     c->result.duration_us = clock_now_us() - c->begun_us;
@@ -282,7 +295,15 @@ static bool is_set(char *const *env, const char *variable)
     return false;
 }
 
-/* The request's variables, and of coordd's own only those that every program may know: the others may hold secrets. The strings are borrowed. */
+static char *copy_of(const char *word)
+{
+    char *copy = strdup(word);
+
+    ASSERT(copy != NULL);
+    return copy;
+}
+
+/* The request's variables, and of coordd's own only those that every program may know: the others may hold secrets. */
 static void env_build(const char *const *variables, char *env[CHILD_ENV_MAX + INHERITED_MAX + 1])
 {
     static const char *const inherited[INHERITED_MAX] = { "PATH=", "HOME=", "LANG=", "LC_ALL=" };
@@ -290,12 +311,12 @@ static void env_build(const char *const *variables, char *env[CHILD_ENV_MAX + IN
 
     for (size_t i = 0; variables != NULL && variables[i] != NULL; i++) {
         ASSERT(i < CHILD_ENV_MAX && strchr(variables[i], '=') != NULL);
-        env[used++] = (char *)(uintptr_t)variables[i]; /* uv_spawn only reads them */
+        env[used++] = copy_of(variables[i]);
     }
     for (size_t i = 0; i < INHERITED_MAX; i++)
         for (char **own = environ; own != NULL && *own != NULL; own++)
             if (strncmp(*own, inherited[i], strlen(inherited[i])) == 0 && !is_set(env, *own))
-                env[used++] = *own;
+                env[used++] = copy_of(*own);
 }
 
 /* A real pipe. UV_CREATE_PIPE makes a socket, and a script could not open that as /dev/stderr. The caller closes `theirs`. */
@@ -312,8 +333,11 @@ static int pipe_open(struct child *c, int which, uv_stdio_container_t *theirs)
     return 0;
 }
 
-static int spawn_with_pipes(struct child *c, uv_process_options_t options)
+static int spawn(struct child *c)
 {
+    uv_process_options_t options = {
+        .exit_cb = on_supervisor_exit, .file = c->args[0], .args = c->args, .env = c->env
+    };
     uv_stdio_container_t stdio[PIPE_COUNT] = { [PIPE_IN].flags = UV_IGNORE };
     int failed = 0;
 
@@ -321,6 +345,7 @@ static int spawn_with_pipes(struct child *c, uv_process_options_t options)
         failed = pipe_open(c, i, &stdio[i]);
     stdio[PIPE_CONTROL].flags = (uv_stdio_flags)(UV_CREATE_PIPE | UV_READABLE_PIPE | UV_WRITABLE_PIPE);
     stdio[PIPE_CONTROL].data.stream = (uv_stream_t *)&c->pipes[PIPE_CONTROL];
+    options.flags = UV_PROCESS_DETACHED; /* a Ctrl-C at coordd's terminal is coordd's to handle */
     options.stdio = stdio;
     options.stdio_count = PIPE_COUNT;
     if (failed == 0) {
@@ -334,25 +359,19 @@ static int spawn_with_pipes(struct child *c, uv_process_options_t options)
     return failed;
 }
 
-static int spawn(struct child *c, const struct child_config *config, const struct child_request *request)
+static void args_build(const struct child_config *config, const struct child_request *request, char **next)
 {
-    char deadline[32], grace[16], spare[] = "--spare-daemons";
-    char *args[CHILD_ARGS_MAX + 5] = { (char *)(uintptr_t)config->supervise_path }, **next = args + 1;
-    char *env[CHILD_ENV_MAX + INHERITED_MAX + 1] = { NULL };
-    uv_process_options_t options = { .exit_cb = on_supervisor_exit, .file = config->supervise_path, .args = args };
+    char deadline[32], grace[16];
 
     (void)snprintf(deadline, sizeof deadline, "%" PRId64, request->t0_us + (int64_t)request->deadline_ms * 1000);
     (void)snprintf(grace, sizeof grace, "%" PRIu32, config->grace_ms);
+    *next++ = copy_of(config->supervise_path);
     if (config->spares_daemons)
-        *next++ = spare;
-    *next++ = deadline;
-    *next++ = grace;
+        *next++ = copy_of("--spare-daemons");
+    *next++ = copy_of(deadline);
+    *next++ = copy_of(grace);
     for (size_t i = 0; request->argv[i] != NULL; i++)
-        *next++ = (char *)(uintptr_t)request->argv[i]; /* uv_spawn only reads them */
-    options.flags = UV_PROCESS_DETACHED;               /* a Ctrl-C at coordd's terminal is coordd's to handle */
-    env_build(request->env, env);
-    options.env = env;
-    return spawn_with_pipes(c, options);
+        *next++ = copy_of(request->argv[i]);
 }
 
 static void pipes_start(struct child *c)
@@ -374,6 +393,8 @@ static struct child *child_new(uv_loop_t *loop, const struct child_config *confi
     ASSERT(c != NULL);
     c->result.exit_code = -1;
     c->grace_ms = config->grace_ms;
+    c->pace = config->pace;
+    c->t0_us = request->t0_us;
     c->deadline_ms = request->deadline_ms;
     c->last_line = request->last_line;
     c->last_line_bytes = request->last_line_bytes;
@@ -381,8 +402,7 @@ static struct child *child_new(uv_loop_t *loop, const struct child_config *confi
     if (request->argv[0] != NULL)
         (void)text_copy(c->program, sizeof c->program, request->argv[0]);
     if (request->stdin_text != NULL) {
-        c->stdin_text = strdup(request->stdin_text);
-        ASSERT(c->stdin_text != NULL);
+        c->stdin_text = copy_of(request->stdin_text);
         c->stdin_bytes = strlen(c->stdin_text);
     }
     ASSERT(uv_timer_init(loop, &c->timer) == 0);
@@ -406,17 +426,44 @@ static enum status request_check(struct child *c, const struct child_request *re
     if (count > CHILD_ARGS_MAX)
         return error_set(&c->err, STATUS_INVALID, "%s: more than %d arguments", TEXT_SHORT(c->program, 200),
                          CHILD_ARGS_MAX);
-    if (clock_left_ms(request->t0_us, request->deadline_ms) == 0)
-        return error_set(&c->err, STATUS_TIMED_OUT, "%s was not started: its deadline of %" PRIu32 " ms has passed",
-                         TEXT_SHORT(c->program, 200), request->deadline_ms);
     return STATUS_OK;
+}
+
+static enum status start(struct child *c)
+{
+    int64_t before_us = clock_now_us(), took_us;
+    int failed;
+
+    if (clock_left_ms(c->t0_us, c->deadline_ms) == 0)
+        return error_set(&c->err, STATUS_TIMED_OUT, "%s was not started: its deadline of %" PRIu32 " ms has passed",
+                         TEXT_SHORT(c->program, 200), c->deadline_ms);
+    failed = spawn(c);
+    took_us = clock_now_us() - before_us;
+    if (c->pace != NULL)
+        c->pace->rests_until_us = before_us + took_us + (took_us < REST_MAX_US ? took_us : REST_MAX_US);
+    if (failed != 0)
+        return error_set(&c->err, failed == UV_ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED,
+                         "the supervisor %s cannot be run: %s", TEXT_SHORT(c->args[0], 200), uv_strerror(failed));
+    pipes_start(c);
+    late_timer_arm(c, clock_left_ms(c->t0_us, c->deadline_ms));
+    return STATUS_OK; /* on_supervisor_exit continues */
+}
+
+static void start_in_turn(uv_timer_t *timer)
+{
+    struct child *c = timer->data;
+    int64_t rest_us = c->pace != NULL ? c->pace->rests_until_us - clock_now_us() : 0;
+
+    if (rest_us > 0)
+        ASSERT(uv_timer_start(timer, start_in_turn, (uint64_t)rest_us / 1000 + 1, 0) == 0);
+    else if (start(c) != STATUS_OK)
+        close_all(c); /* on_closed continues, later */
 }
 
 struct child *child_begin(uv_loop_t *loop, const struct child_config *config, const struct child_request *request,
                           child_cb done, void *ctx)
 {
     struct child *c = child_new(loop, config, request);
-    int failed;
 
     c->done = done;
     c->ctx = ctx;
@@ -424,22 +471,21 @@ struct child *child_begin(uv_loop_t *loop, const struct child_config *config, co
         close_all(c); /* on_closed continues, later */
         return c;
     }
-    failed = spawn(c, config, request);
-    if (failed != 0) {
-        error_set(&c->err, failed == UV_ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED,
-                  "the supervisor %s cannot be run: %s", TEXT_SHORT(config->supervise_path, 200), uv_strerror(failed));
-        close_all(c);
-        return c;
-    }
-    pipes_start(c);
-    late_timer_arm(c, clock_left_ms(request->t0_us, request->deadline_ms));
-    return c; /* on_supervisor_exit continues */
+    args_build(config, request, c->args);
+    env_build(request->env, c->env);
+    start_in_turn(&c->timer);
+    return c;
 }
 
 void child_cancel(struct child *c)
 {
     if (c->closing || c->cancel_wanted)
         return;
+    if (c->process.data == NULL) { /* it waits for its turn */
+        error_set(&c->err, STATUS_CANCELED, "%s was canceled before it started", TEXT_SHORT(c->program, 200));
+        close_all(c);
+        return;
+    }
     c->cancel_wanted = true;
     late_timer_arm(c, 0);
     uv_buf_t word = uv_buf_init("c", 1);

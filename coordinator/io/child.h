@@ -21,10 +21,17 @@
 #define CHILD_ARGS_MAX 64
 #define CHILD_ENV_MAX 32
 
+/* Starting a program holds the loop up for milliseconds, and hundreds may be due at once. Those that share a pace start one by one, and leave the loop
+ * half of its time. All zero at first. */
+struct child_pace {
+    int64_t rests_until_us;
+};
+
 struct child_config {
     const char *supervise_path; /* the coord-supervise executable */
     uint32_t grace_ms;          /* between SIGTERM and SIGKILL; 0 = SIGKILL at once */
     bool spares_daemons;        /* only the group is ever killed: a server that the program has started lives on */
+    struct child_pace *pace;    /* borrowed until `done`; NULL: the program starts at once */
 };
 
 struct child_request {

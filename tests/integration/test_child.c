@@ -393,6 +393,27 @@ TEST(a_killed_supervisor_takes_the_group_along_and_the_result_is_unknown)
     wait_dead(pid_from("unsupervised"));
 }
 
+TEST(programs_that_share_a_pace_start_in_turn_and_one_that_waits_can_be_canceled)
+{
+    static struct outcome waits, canceled;
+    struct child_pace pace = { clock_now_us() + 200000 };
+    char word[] = "WORD=first";
+    const char *argv[] = { "sh", "-c", "echo $WORD", NULL }, *env[] = { word, NULL };
+
+    config.pace = &pace;
+    begin(&waits, argv, env, NULL, WAIT_MS);
+    pace.rests_until_us = INT64_MAX / 2;
+    child_cancel(begin(&canceled, argv, env, NULL, WAIT_MS));
+    config.pace = NULL;
+    word[5] = 'w'; /* the request was copied */
+    pace.rests_until_us = 0;
+    finish(&waits);
+    assert_string_equal(waits.output, "first\n");
+    assert_true(pace.rests_until_us > 0);
+    assert_int_equal(canceled.err.status, STATUS_CANCELED);
+    assert_says(canceled.err.text, "before it started");
+}
+
 static int setup(void **state)
 {
     (void)state;
