@@ -26,16 +26,17 @@ ENUM_WORDS(gate_word, enum gate, GATE_LIST, "no_gate");
 #define COORDD_STARTS_MS 15000
 
 /* The operation has not reached its first write yet. The later steps (DNS, application) take minutes and do not hold up the next service. Nor does an operation
- * that waits for a person: a site may have many, and each would use up its patience in turn. */
+ * that waits for a person: a site may have many, and each would use up its patience in turn. Each waiting service asks this of all others, so the cheap tests come first. */
 static bool moves(const struct service *svc, int64_t now_ms)
 {
     const struct operation *op = &svc->operation;
-    const struct step_run *canary = operation_run(op, STEP_CANARY, SITE_NONE);
+    const struct step_run *canary;
 
-    if ((op->state != OPERATION_RUNNING && op->state != OPERATION_PROMOTED) || op->kind == OPERATION_TAKEOVER)
+    if ((op->state != OPERATION_RUNNING && op->state != OPERATION_PROMOTED) || op->kind == OPERATION_TAKEOVER ||
+        now_ms - op->started_ms >= PARALLEL_PATIENCE_MS)
         return false;
-    return outage_question(svc) == 0 && now_ms - op->started_ms < PARALLEL_PATIENCE_MS &&
-           (canary == NULL || !run_ended(canary));
+    canary = operation_run(op, STEP_CANARY, SITE_NONE);
+    return (canary == NULL || !run_ended(canary)) && outage_question(svc) == 0;
 }
 
 static bool repeats(const struct service *svc)
@@ -48,9 +49,9 @@ static bool repeats(const struct service *svc)
 
 static bool awaits_machine(const struct operation *op)
 {
-    const struct step_run *off = operation_run(op, STEP_SWITCH_OFF, SITE_NONE);
+    const struct step_run *off = op->state == OPERATION_RUNNING ? operation_run(op, STEP_SWITCH_OFF, SITE_NONE) : NULL;
 
-    return op->state == OPERATION_RUNNING && op->from < SITES_MAX && off != NULL && !run_ended(off);
+    return op->from < SITES_MAX && off != NULL && !run_ended(off);
 }
 
 /* A less critical service holds up none: its verdict may have come a moment earlier by chance.

@@ -62,6 +62,14 @@ static bool serves_clients(const struct service *svc, const struct step_run *run
     return run->step != STEP_CHECKPOINT && !operation_run_is_elsewhere(&svc->operation, run);
 }
 
+static bool clients_wait(const struct service *svc)
+{
+    for (const struct step_run *run = svc->operation.runs; run < svc->operation.runs + svc->operation.run_count; run++)
+        if (!run_ended(run) && serves_clients(svc, run))
+            return true;
+    return false;
+}
+
 /* A bit for each open run of that sort, and for each run that such a run waits for. A step comes only after earlier ones. */
 static uint32_t runs_needed_by(const struct service *svc,
                                bool (*is_of_sort)(const struct service *svc, const struct step_run *run))
@@ -99,8 +107,7 @@ static bool move_by_hand_stuck(const struct state *s, const struct service *svc)
             (run_tries(run) >= (run_held(run) ? 1 : TAKEOVER_ATTEMPTS) || is_forgotten(s, svc, run)) &&
             (runs_needed_by(svc, serves_clients) & 1u << (run - op->runs)) != 0)
             return true;
-    return op->promoted_ms <= s->now_ms - START_MS && runs_needed_by(svc, serves_clients) != 0 &&
-           verdict_application_fails(s, svc);
+    return op->promoted_ms <= s->now_ms - START_MS && clients_wait(svc) && verdict_application_fails(s, svc);
 }
 
 /* With broken glass the server waits for no partner. */
@@ -133,7 +140,7 @@ static bool serves_again(const struct state *s, const struct service *svc)
 {
     const struct operation *op = &svc->operation;
 
-    if (op->state == OPERATION_PROMOTED && runs_needed_by(svc, serves_clients) != 0)
+    if (op->state == OPERATION_PROMOTED && clients_wait(svc))
         return false;
     if (needs_partner(svc) && (partner_blocks(svc) || !svc->partner.in_sync))
         return false;
