@@ -150,7 +150,7 @@ static void find_lacks(const struct api_node *node, struct lacks *found)
                    timing_differs(s, node, &difference);
 
     for (unsigned i = 0; i < s->service_end; i++) {
-        if (!s->services[i].present)
+        if (!s->services[i].present || (found->only != NULL && !text_equal(s->services[i].config.name, found->only)))
             continue;
         if (differs && found->count == 0) /* it is said once, and concerns every service */
             on_lack(found, &s->services[i].config, &difference);
