@@ -245,6 +245,7 @@ struct child *rejoiner_trial_begin(const struct rejoiner *r, const struct site_c
         return NULL;
     for (uint32_t i = 0; i < r->config.start->variable_count; i++)
         env[i] = r->config.start->environment[i];
+    request.can_wait = done == on_tried; /* the periodic trial, and not that of a move */
     return child_begin(r->config.loop, &r->config.child, &request, done, ctx);
 }
 

@@ -45,7 +45,7 @@ static void on_ended(void *ctx, const struct child_result *result, const struct 
 static void run(struct attempt *a)
 {
     const struct local_server *local = a->local;
-    const struct child_config config = { .supervise_path = a->env->child.supervise_path, .pace = a->env->child.pace };
+    const struct child_config config = { .supervise_path = a->env->child.supervise_path };
     char program[PATH_MAX], rate[24];
     const char *make[] = { program,         "make", local->drill_dir,    local->data_dir,   local->bin_dir,
                            local->conninfo, rate,   local->drill_listen, local->drill_user, NULL };

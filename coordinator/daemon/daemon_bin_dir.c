@@ -46,7 +46,7 @@ void daemon_bin_dir_try(struct daemon_bin_dir *b, uv_loop_t *loop, int server_ma
 {
     char program[CONFIG_PATH_MAX_BYTES + sizeof "/postgres"];
     const char *argv[] = { program, "--version", NULL };
-    struct child_request request = { .argv = argv, .t0_us = clock_now_us(), .deadline_ms = ASK_MS };
+    struct child_request request = { .argv = argv, .t0_us = clock_now_us(), .deadline_ms = ASK_MS, .can_wait = true };
     bool is_new = server_major != 0 && server_major != b->server_major;
     bool is_due = b->asked_us == 0 || clock_left_ms(b->asked_us, b->flaw[0] == '\0' ? RIGHT_MS : WRONG_MS) <= 0;
 

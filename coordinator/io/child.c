@@ -393,7 +393,7 @@ static struct child *child_new(uv_loop_t *loop, const struct child_config *confi
     ASSERT(c != NULL);
     c->result.exit_code = -1;
     c->grace_ms = config->grace_ms;
-    c->pace = config->pace;
+    c->pace = request->can_wait ? config->pace : NULL;
     c->t0_us = request->t0_us;
     c->deadline_ms = request->deadline_ms;
     c->last_line = request->last_line;

@@ -21,8 +21,8 @@
 #define CHILD_ARGS_MAX 64
 #define CHILD_ENV_MAX 32
 
-/* Starting a program holds the loop up for milliseconds, and hundreds may be due at once. Those that share a pace start one by one, and leave the loop
- * half of its time. All zero at first. */
+/* Starting a program holds the loop up for milliseconds, and hundreds may be due at once. Those that share a pace and can wait start one by one, and leave
+ * the loop half of its time. All zero at first. */
 struct child_pace {
     int64_t rests_until_us;
 };
@@ -31,7 +31,7 @@ struct child_config {
     const char *supervise_path; /* the coord-supervise executable */
     uint32_t grace_ms;          /* between SIGTERM and SIGKILL; 0 = SIGKILL at once */
     bool spares_daemons;        /* only the group is ever killed: a server that the program has started lives on */
-    struct child_pace *pace;    /* borrowed until `done`; NULL: the program starts at once */
+    struct child_pace *pace;    /* borrowed until `done`; NULL: no program waits */
 };
 
 struct child_request {
@@ -41,6 +41,8 @@ struct child_request {
     const char *stdin_text;
     int64_t t0_us; /* clock_now_us() from which the deadline counts */
     uint32_t deadline_ms;
+    /* It may start seconds later, in its turn. Only for a periodic check that changes nothing: what allowed an order may be untrue by then. */
+    bool can_wait;
     /* NULL, or borrowed until `done`: always holds the last line that the program wrote, cut to fit. */
     char *last_line;
     size_t last_line_bytes;

@@ -393,25 +393,31 @@ TEST(a_killed_supervisor_takes_the_group_along_and_the_result_is_unknown)
     wait_dead(pid_from("unsupervised"));
 }
 
-TEST(programs_that_share_a_pace_start_in_turn_and_one_that_waits_can_be_canceled)
+TEST(only_a_program_that_can_wait_starts_in_turn_and_it_can_be_canceled_meanwhile)
 {
-    static struct outcome waits, canceled;
+    static struct outcome waits, canceled, urgent;
     struct child_pace pace = { clock_now_us() + 200000 };
+    struct child_config paced = config;
     char word[] = "WORD=first";
     const char *argv[] = { "sh", "-c", "echo $WORD", NULL }, *env[] = { word, NULL };
+    struct child_request request = {
+        .argv = argv, .env = env, .t0_us = clock_now_us(), .deadline_ms = WAIT_MS, .can_wait = true
+    };
 
-    config.pace = &pace;
-    begin(&waits, argv, env, NULL, WAIT_MS);
+    paced.pace = &pace;
+    (void)child_begin(&loop, &paced, &request, on_done, &waits);
     pace.rests_until_us = INT64_MAX / 2;
-    child_cancel(begin(&canceled, argv, env, NULL, WAIT_MS));
-    config.pace = NULL;
+    child_cancel(child_begin(&loop, &paced, &request, on_done, &canceled));
     word[5] = 'w'; /* the request was copied */
+    request.can_wait = false;
+    child_cancel(child_begin(&loop, &paced, &request, on_done, &urgent));
     pace.rests_until_us = 0;
     finish(&waits);
     assert_string_equal(waits.output, "first\n");
     assert_true(pace.rests_until_us > 0);
-    assert_int_equal(canceled.err.status, STATUS_CANCELED);
-    assert_says(canceled.err.text, "before it started");
+    assert_says(canceled.err.text, "canceled before it started");
+    assert_int_equal(urgent.calls, 1);
+    assert_null(strstr(urgent.err.text, "before it started"));
 }
 
 static int setup(void **state)
