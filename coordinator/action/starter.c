@@ -21,6 +21,7 @@
 struct starter {
     struct starter_config config;
     bool primary, own_shutdown;
+    int64_t wanted_us; /* when the caller last asked for this start */
     unsigned kills;
     int64_t waits_us;          /* since when the shutdown has only waited for others; 0: it does not */
     struct data_dir_job *look; /* at most one of these three is under way */
@@ -103,6 +104,12 @@ static void on_started(void *ctx, const struct error *err)
     s->config.started(s->config.ctx);
 }
 
+/* After a freeze or a hung disk the service may have moved or been paused, or a person may have broken the glass. The next starter_begin() decides anew. */
+static bool is_outdated(const struct starter *s)
+{
+    return clock_left_ms(s->wanted_us, ASK_MS) <= 0;
+}
+
 static void on_preload(void *ctx, bool preloaded, const struct error *err)
 {
     struct starter *s = ctx;
@@ -124,6 +131,8 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
                     "put lease_guard back into shared_preload_libraries; coordd tries again");
         return;
     }
+    if (is_outdated(s))
+        return;
     if (s->said[0] == '\0')
         log_event(LOG_LEVEL_WARNING, "server_starts", "service=%s role=%s program=%s", s->config.service,
                   s->primary ? "primary" : "standby", s->config.program->name);
@@ -180,6 +189,8 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
     s->look = NULL;
     if (s->config.glass != NULL)
         s->config.glass(s->config.ctx, err == NULL && state->glass_broken, err == NULL ? state->glass_timeline : 0);
+    if (is_outdated(s))
+        return;
     if (err == NULL && waits_too_long(s, state) && s->kills++ < KILLS_MAX) {
         look(s, DATA_DIR_STOP);
     } else if (err != NULL) {
@@ -235,8 +246,11 @@ void starter_begin(struct starter *s, bool primary, bool own_shutdown)
     if (volumes_are_late(s))
         not_started(s, "the volume of a tablespace does not answer",
                     "repair the mount that hangs; coordd then tries again");
+    if (primary == s->primary)
+        s->wanted_us = clock_now_us();
     if (s->look != NULL || s->preload != NULL || s->program != NULL)
         return;
+    s->wanted_us = clock_now_us();
     s->primary = primary;
     s->own_shutdown = own_shutdown;
     s->kills = 0;

@@ -27,8 +27,8 @@ struct starter; /* opaque */
 
 /* Copies `config`. Never NULL. */
 struct starter *starter_create(const struct starter_config *config);
-/* Does nothing while the previous call is still at work. `primary`: the server must run, even if somebody shut it down. `own_shutdown`: if the server
- * is shutting down, coord has told it to. */
+/* Call it for as long as the server should run: work that no call has confirmed for ten seconds ends before it signals or starts anything.
+ * `primary`: the server must run, even if somebody shut it down. `own_shutdown`: if the server is shutting down, coord has told it to. */
 void starter_begin(struct starter *s, bool primary, bool own_shutdown);
 /* Ends what is under way. `closed` fires once, perhaps before this returns; `s` is gone then. */
 void starter_close(struct starter *s, void (*closed)(void *ctx), void *ctx);

@@ -6,6 +6,7 @@
 #include "action/rejoiner.h"
 #include "action/starter.h"
 #include "base/text.h"
+#include "io/clock.h"
 #include "io/log.h"
 #include "tests/integration/pg_fixture.h"
 #include "tests/test.h"
@@ -107,6 +108,49 @@ TEST(an_empty_lock_file_hides_neither_the_glass_nor_why_an_order_does_nothing)
     rejoiner_close(r, on_closed, NULL);
     shell("rm %s.rejoining %s/lease_guard.break_glass %s/postmaster.pid", data_dir, data_dir, data_dir);
     assert_false(old);
+}
+
+static int lines_in(const char *suffix)
+{
+    char path[300];
+    struct stat file;
+
+    text_set(path, sizeof path, "%s%s", data_dir, suffix);
+    return stat(path, &file) == 0 ? (int)file.st_size : 0; /* the lines are empty */
+}
+
+/* One starter is frozen while `postgres -C` runs, and one during its first look. */
+TEST(a_start_that_was_decided_before_a_freeze_is_decided_anew)
+{
+    static struct allowed_program program = { .word_count = 3, .run = { "/bin/sh", "-c" } };
+    struct starter_config config = { .loop = &loop,
+                                     .child = { .supervise_path = SUPERVISE_PATH },
+                                     .service = "app",
+                                     .site = "site-a",
+                                     .data_dir = data_dir,
+                                     .bin_dir = data_dir,
+                                     .program = &program,
+                                     .started = on_closed };
+    struct starter *asks = starter_create(&config), *looks = starter_create(&config);
+
+    text_set(program.run[2], sizeof program.run[2], "echo >> %s.started", data_dir);
+    file_with("/postgres", "#!/bin/sh\necho >> $4.asked; until [ -e $4.go ]; do sleep 0.1; done; echo lease_guard\n");
+    shell("cd %s && chmod +x postgres && mkdir pg_tblspc", data_dir);
+    starter_begin(asks, true, false);
+    while (lines_in(".asked") == 0 && uv_run(&loop, UV_RUN_NOWAIT) != 0)
+        (void)usleep(1000);
+    starter_begin(looks, true, false);
+    file_with(".go", "");
+    for (int64_t t0_us = clock_now_us(); clock_left_ms(t0_us, 10500) > 0;) /* a child that ends interrupts a sleep */
+        (void)usleep(100000);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(lines_in(".asked"), 1);
+    assert_int_equal(lines_in(".started"), 0);
+    starter_begin(asks, true, false);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(lines_in(".started"), 1);
+    starter_close(asks, on_closed, NULL);
+    starter_close(looks, on_closed, NULL);
 }
 
 /* No process stands in the directory, so there is none to kill. */
