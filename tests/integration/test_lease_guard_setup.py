@@ -2,6 +2,7 @@
 import os
 import re
 import socket
+import time
 import unittest
 
 import psycopg2
@@ -42,7 +43,7 @@ class SetupTest(unittest.TestCase):
         named = lambda: server.sql("SHOW lease_guard.unloaded_file")[0][0]  # noqa: E731
         for name in ("pg_hba.conf", "pg_ident.conf"):
             self.assertEqual(named(), "")
-            os.utime(os.path.join(server.data, name))
+            os.utime(os.path.join(server.data, name), ns=(time.time_ns(),) * 2)  # the kernel's own stamp may be a tick old, and so before the reload
             self.assertEqual(named(), name)
             server.reload()
             wait_until(lambda: named() == "", "the reload")
