@@ -11,6 +11,7 @@
 #include "core/fsm.h"
 
 #include <inttypes.h>
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -68,6 +69,7 @@ static void applying_free(struct applying *a)
     free(a->applied);
     free(a->config);
     free(a);
+    (void)malloc_trim(0); /* each thread that has read a file would keep that much memory for good */
 }
 
 /* ---- what is applied ---- */
