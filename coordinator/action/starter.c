@@ -246,7 +246,7 @@ void starter_begin(struct starter *s, bool primary, bool own_shutdown)
     if (volumes_are_late(s))
         not_started(s, "the volume of a tablespace does not answer",
                     "repair the mount that hangs; coordd then tries again");
-    if (primary == s->primary)
+    if (primary == s->primary && !is_outdated(s)) /* what outdated work has seen stays old */
         s->wanted_us = clock_now_us();
     if (s->look != NULL || s->preload != NULL || s->program != NULL)
         return;

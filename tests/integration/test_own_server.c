@@ -119,7 +119,7 @@ static int lines_in(const char *suffix)
     return stat(path, &file) == 0 ? (int)file.st_size : 0; /* the lines are empty */
 }
 
-/* One starter is frozen while `postgres -C` runs, and one during its first look. */
+/* One starter is frozen while `postgres -C` runs, and one during its first look. A third is only slow: its caller goes on asking. */
 TEST(a_start_that_was_decided_before_a_freeze_is_decided_anew)
 {
     static struct allowed_program program = { .word_count = 3, .run = { "/bin/sh", "-c" } };
@@ -131,7 +131,7 @@ TEST(a_start_that_was_decided_before_a_freeze_is_decided_anew)
                                      .bin_dir = data_dir,
                                      .program = &program,
                                      .started = on_closed };
-    struct starter *asks = starter_create(&config), *looks = starter_create(&config);
+    struct starter *asks = starter_create(&config), *looks = starter_create(&config), *slow = starter_create(&config);
 
     text_set(program.run[2], sizeof program.run[2], "echo >> %s.started", data_dir);
     file_with("/postgres", "#!/bin/sh\necho >> $4.asked; until [ -e $4.go ]; do sleep 0.1; done; echo lease_guard\n");
@@ -141,16 +141,20 @@ TEST(a_start_that_was_decided_before_a_freeze_is_decided_anew)
         (void)usleep(1000);
     starter_begin(looks, true, false);
     file_with(".go", "");
-    for (int64_t t0_us = clock_now_us(); clock_left_ms(t0_us, 10500) > 0;) /* a child that ends interrupts a sleep */
+    for (int64_t t0_us = clock_now_us(); clock_left_ms(t0_us, 10500) > 0;) {
+        starter_begin(slow, true, false);
         (void)usleep(100000);
+    }
+    starter_begin(asks, true, false); /* too late for what is under way */
     (void)uv_run(&loop, UV_RUN_DEFAULT);
-    assert_int_equal(lines_in(".asked"), 1);
-    assert_int_equal(lines_in(".started"), 0);
+    assert_int_equal(lines_in(".asked"), 2);
+    assert_int_equal(lines_in(".started"), 1);
     starter_begin(asks, true, false);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
-    assert_int_equal(lines_in(".started"), 1);
+    assert_int_equal(lines_in(".started"), 2);
     starter_close(asks, on_closed, NULL);
     starter_close(looks, on_closed, NULL);
+    starter_close(slow, on_closed, NULL);
 }
 
 /* No process stands in the directory, so there is none to kill. */
