@@ -64,12 +64,15 @@ struct applying {
 
 static void applying_free(struct applying *a)
 {
+    const bool was_read = a->config != NULL;
+
     json_free(a->mistakes);
     json_free(a->differences);
     free(a->applied);
     free(a->config);
     free(a);
-    (void)malloc_trim(0); /* each thread that has read a file would keep that much memory for good */
+    if (was_read)
+        (void)malloc_trim(0); /* each thread that has read a file would keep that much memory for good */
 }
 
 /* ---- what is applied ---- */
