@@ -1,6 +1,7 @@
 #include "ctl/ctl.h"
 
 #include "base/text.h"
+#include "io/yaml.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -10,7 +11,6 @@
 #define LOOK_MS 200u
 #define APPLY_MS_DEFAULT 60000 /* the node tries the servers that are new in the file, 50 a second */
 #define FIRST_ENTRY_LOOKS 50u
-#define FILE_MAX_BYTES (4 * 1024 * 1024) /* as text in a JSON body it must stay below the server's limit */
 
 static void print_changes(const struct ctl *ctl, const struct json_t *changes)
 {
@@ -93,7 +93,7 @@ int ctl_apply(const struct ctl *ctl)
 
     if (ctl->operand_count + (ctl->file != NULL ? 1 : 0) != 1)
         return ctl_usage(ctl, "%s: name one file: coordctl %s -f FILE", command, command);
-    yaml = ctl_read_file(ctl, file, FILE_MAX_BYTES, &exit_code);
+    yaml = ctl_read_file(ctl, file, YAML_BYTES_MAX, &exit_code);
     if (yaml == NULL)
         return exit_code;
     name = strcmp(file, "-") == 0 ? "standard input" : file;

@@ -11,9 +11,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define YAML_BYTES_MAX                                                                                                 \
-    (4 * 1024 * 1024)      /* one file: 250 services like examples/finaiflow take 3 MiB, every number written out */
-#define YAML_ERRORS_MAX 50 /* reported; the rest is counted */
+/* One file: 250 services like examples/finaiflow take 3 MiB, every number written out. As a JSON text it must fit HTTP_BODY_MAX_BYTES. */
+#define YAML_BYTES_MAX (4 * 1024 * 1024)
+#define YAML_ERRORS_MAX 50         /* reported; the rest is counted */
 #define WITH_RECORD_MAX_BYTES 2048 /* the largest struct that a FIELD_WITH may describe */
 
 struct yaml_error {
