@@ -217,11 +217,14 @@ end_orphans() {
     done
 }
 
+last_start() { stat -c %y "$1/postmaster.opts" 2>/dev/null || true; } # a single-user server does not write that file
+
 stop_server() {
     if "$bin/pg_ctl" status -D "$data" >/dev/null; then
         kill -CONT "$(head -1 "$data/postmaster.pid")" # a postmaster that stands still would not hear the order to stop
         "$bin/pg_ctl" stop -w -t 60 -m immediate -D "$data" >/dev/null
     fi
+    stopped_start=$(last_start "$data")
     end_orphans
     # wal_keep_size keeps our own checkpoints from removing WAL that pg_rewind has to read.
     settings+=(-c statement_timeout=0 -c wal_keep_size=1TB -c lc_messages=C -c log_min_messages=error -c 'search_path=pg_catalog,pg_temp' -c default_transaction_read_only=off)
@@ -516,6 +519,8 @@ save_tail() {
     still_prepared >"$save/prepared.list"
     [ ! -s "$save/prepared.list" ] || doubt+=" (some are still prepared at the new primary)"
     ! grep -q '^not saved, ' "$save"/*.list || doubt+=" (some rows are only in the saved WAL)"
+    [[ -z $doubt || ! -d $save.earlier || -e $save.first ]] || mv -T "$save.earlier" "$save.first"
+    [ ! -d "$save.first" ] || doubt+=" (an earlier try may have saved more, in $save.first)"
     { echo "$(wc -l <"$save/transactions") transactions that only $data had, from ${parts[*]/%-/$last}$doubt: see $save"; cat "$save"/*.list; } >"$save/ledger.new"
     rm -rf "$save"/{changes,databases,doubt,end,last,wal} "$save"/*.list
     sync "$save"/*
@@ -626,7 +631,7 @@ follow_primary() { # in DIRECTORY
         done
     fi
     touch "$1/postgresql.auto.conf"
-    sed -i '/^primary_conninfo\|^primary_slot_name/d' "$1/postgresql.auto.conf"
+    sed -i -e '/^primary_conninfo\|^primary_slot_name/d' -e '$a\' "$1/postgresql.auto.conf" # the last line may lack its end
     printf "primary_conninfo = '%s'\nprimary_slot_name = '%s'\n" "${conninfo//\'/\'\'}" "$slot" >>"$1/postgresql.auto.conf"
     touch "$1/standby.signal"
     sync "$1/postgresql.auto.conf" "$1/standby.signal" "$1"
@@ -657,9 +662,12 @@ only_links_are_in_the_way() { # PLAN
 }
 
 # From now on nobody can start a server in DATA_DIR; a server that was started a moment ago goes on running.
+# A new copy takes hours. A server that has run and ended in that time may hold writes that are not saved.
 move_aside() {
     mv -T --backup=numbered "$data" "$written" # an earlier rejoin that a person completed has left its directory there
-    [ ! -e "$written/postmaster.pid" ] || { mv -T "$written" "$data"; fail "somebody has started the old server again meanwhile"; }
+    [[ -e $written/postmaster.pid || $(last_start "$written") != "$stopped_start" ]] || return 0
+    mv -T "$written" "$data"
+    fail "somebody has started the old server again meanwhile"
 }
 
 # The rewound server replays from where the last common checkpoint began. pg_rewind removes that WAL unless the new primary still has it, so links keep it.
@@ -704,7 +712,6 @@ copy_anew() { # from DIRECTORY, which stays until the copy streams
     elsewhere=$(find "$1" "$1/pg_wal" "$1/pg_tblspc/"* -maxdepth 0 -type l -printf '%p ' 2>/dev/null || true)
     [ -z "$elsewhere" ] || fail "pg_rewind cannot do it ($why), and a new copy has to be made by hand, since these are links: $elsewhere"
     ! mountpoint -q --nofollow "$1/pg_wal" || fail "pg_rewind cannot do it ($why), and a new copy has to be made by hand, since $1/pg_wal is a mount point: unmount it there first"
-    rm -rf "$copy"
     # Servers side by side would each count the same free space as their own. The lock lasts until the old directory is gone.
     exec 8<"${data%/*}/"
     echo "waits up to an hour for the copy of another server in ${data%/*}" >"$begun/progress"
@@ -833,6 +840,7 @@ ask_primary
 mkdir -p "$begun"
 exec 9>"$begun/lock"
 flock -n 9 || fail "another coord-rejoin is at work in $data"
+rm -rf "$copy" # of a try that broke off: it takes the room that this one needs
 forget_stale_lock
 # The slot keeps the WAL from now on. A slot without a position, or one that was invalidated, keeps none, and may never do so again.
 at_primary "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '$slot' AND NOT active AND (restart_lsn IS NULL OR wal_status = 'lost');

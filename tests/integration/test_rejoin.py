@@ -340,7 +340,7 @@ class RejoinTest(Pair):
         self.part()
         copy = f"{self.old.data}.rejoining/copy"
         run_as_account("mkdir", "-p", f"{copy}/base")
-        df = f'#!/bin/bash\n[ -e {copy} ] && [ -e {self.old.data}.lost/*/ledger ] && printf "\\n- - - 0" || /usr/bin/df "$@"'
+        df = f'#!/bin/bash\n[ -e {copy} ] && printf "\\n- - - 0" || /usr/bin/df "$@"'
         run_as_account("bash", "-c", 'echo "$1" >"$0" && chmod +x "$0"', f"{self.old.directory}/df", df)
         done = self.rejoin(pg_rewind="echo could not find previous WAL record >&2; exit 1", environment={"PATH": f"{self.old.directory}:{os.environ['PATH']}"})
         self.assertRegex(done.stdout, "copied; it streams on timeline 2")

@@ -76,6 +76,12 @@ class FilesTest(Pair):
         self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
         self.assertNotEqual(self.old.sql("SHOW cluster_name"), [("other",)])
 
+    def test_its_last_setting_has_no_line_end(self):
+        self.part()
+        run_as_account("bash", "-c", 'printf "work_mem = 7000" >>"$0"', f"{self.old.data}/postgresql.auto.conf")
+        self.assertIn("it streams", self.rejoin().stdout)
+        self.assertEqual(self.old.sql("SHOW work_mem"), [("7000kB",)])
+
     def test_pg_rewind_may_be_idle_for_longer_than_a_client(self):
         self.part()
         self.new.sql("ALTER SYSTEM SET idle_session_timeout = '1h'")

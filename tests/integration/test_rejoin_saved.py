@@ -4,8 +4,9 @@ import glob
 import os
 import re
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
-from test_lease_guard_support import SEGMENT_BYTES, run, run_as_account
+from test_lease_guard_support import BIN, SEGMENT_BYTES, run, run_as_account, wait_until
 from test_rejoin import REJOIN, Pair
 
 
@@ -229,6 +230,34 @@ class SavedTest(Pair):
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assert_whole()
         self.assertIn("2003,later", self.saved("*orders.*.csv"))
+
+    def test_what_it_writes_during_a_new_copy_is_saved_too(self):
+        self.part()
+        turn = f"{self.old.directory}/turn"
+        with ThreadPoolExecutor() as pool:
+            first = pool.submit(self.rejoin, pg_rewind="exit 1", pg_basebackup=f'touch {turn}; while [ -e {turn} ]; do sleep 0.1; done; exec {BIN}/pg_basebackup "$@"')
+            try:
+                wait_until(lambda: os.path.exists(turn), "the copy begins")
+                self.old.configure({"wal_keep_size": "'1GB'"})
+                self.old.start()
+                self.old.must_open()
+                self.old.sql("INSERT INTO orders VALUES (2003, 'later')")
+                self.old.stop()
+            finally:
+                os.remove(turn)
+        self.assertIn("somebody has started", first.result().stdout)
+        self.assertIn("it streams", self.rejoin().stdout)
+        self.assertIn("2003,later", self.saved("*orders.*.csv"))
+
+    def test_what_a_try_has_saved_stays_when_the_next_finds_less(self):
+        self.straddle()
+        self.assertNotEqual(self.rejoin(pg_rewind="echo connection to server at b1 failed >&2; exit 1").returncode, 0)
+        self.old.start()
+        self.old.stop()  # its checkpoint removes the segments before the fork's
+        self.assertRegex(self.rejoin().stdout, r"may be missing.*\.first")
+        path, = glob.glob(f"{self.old.data}.lost/*.first/postgres.public.t.*.csv")
+        with open(path, encoding="utf-8") as file:
+            self.assertEqual(len(file.readlines()), 1 + 5000)
 
     def test_what_a_try_has_saved_stays_when_it_cannot_be_saved_again(self):
         """Somebody has started the old server since, and its checkpoint has removed the WAL of the lost writes."""
