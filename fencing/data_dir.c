@@ -30,6 +30,7 @@
 struct directory {
     const char *path;
     struct stat stat;
+    const atomic_bool *withdrawn; /* of the order */
 };
 
 struct processes {
@@ -386,6 +387,8 @@ static enum status process_signal(const struct directory *d, pid_t pid, int sign
     if (process.fd < 0)
         return errno == ESRCH ? STATUS_OK : error_set(err, STATUS_FAILED, "process %d: %s", (int)pid, strerror(errno));
     status = process_check(d, pid, err);
+    if (status == STATUS_OK && d->withdrawn != NULL && atomic_load(d->withdrawn))
+        status = error_set(err, STATUS_CANCELED, "the order for %s was withdrawn", d->path);
     if (status == STATUS_OK && pidfd_send_signal(process.fd, signal_number, NULL, 0) != 0 && errno != ESRCH)
         status = error_set(err, STATUS_FAILED, "signal %d to process %d: %s", signal_number, (int)pid, strerror(errno));
     if (status == STATUS_OK && wait_ms != NO_WAIT && poll(&process, 1, wait_ms) != 1)
@@ -417,7 +420,7 @@ static enum status signal_all(const struct directory *d, const struct data_dir_o
     struct processes found;
     enum status status = inspect(d, &found, &state, err);
 
-    if (order->action == DATA_DIR_KILL && state.postmaster != 0 && state.postmaster != order->pid)
+    if ((order->action == DATA_DIR_KILL || order->pid != 0) && state.postmaster != 0 && state.postmaster != order->pid)
         return status; /* it has started since the caller looked */
     /* Kill the postmaster first: it would restart the processes that die. */
     if (status == STATUS_OK && state.postmaster != 0)
@@ -534,7 +537,7 @@ static enum status reserve(const struct directory *d, uint32_t timeline, uint32_
 enum status data_dir_do(const char *path, const struct data_dir_order *order, struct data_dir_state *state,
                         struct error *err)
 {
-    struct directory d;
+    struct directory d = { .withdrawn = order->withdrawn };
     struct processes found;
     char rejoining[PATH_MAX];
 

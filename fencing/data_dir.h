@@ -9,6 +9,7 @@
 #ifndef COORD_FENCING_DATA_DIR_H
 #define COORD_FENCING_DATA_DIR_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -66,7 +67,7 @@ enum data_dir_action {
     DATA_DIR_HOLDS,
     /* Returns when the file system of every tablespace has answered. Fills `state->volumes` only. */
     DATA_DIR_VOLUMES,
-    /* SIGQUIT to the postmaster: what `pg_ctl stop -m immediate` does, without a race on the process id. */
+    /* SIGQUIT to the postmaster: what `pg_ctl stop -m immediate` does, without a race on the process id. With `pid`, another postmaster is spared. */
     DATA_DIR_STOP,
     /* SIGCONT to every process of the server. */
     DATA_DIR_WAKE,
@@ -93,9 +94,12 @@ enum data_dir_action {
 struct data_dir_order {
     enum data_dir_action action;
     directory_id directory;  /* STATUS_REFUSED, and nothing is done, if the path leads to another one; 0: any */
-    pid_t pid;               /* HOLDS, KILL */
+    pid_t pid;               /* HOLDS, STOP, KILL */
     uint32_t timeline, next; /* RESERVE */
     uint32_t timeout_ms;     /* END */
+    /* Once another thread has set this, no more signals are sent (STATUS_CANCELED): the order may have waited on a disk while the server got a new lease.
+     * NULL: nobody does. */
+    const atomic_bool *withdrawn;
 };
 
 enum status data_dir_do(const char *path, const struct data_dir_order *order, struct data_dir_state *state,

@@ -18,8 +18,8 @@ struct data_dir_job {
     struct data_dir_state state;
     struct error err;
     uv_async_t finished; /* needs no descriptor, so a job can begin when none is free */
-    uv_mutex_t lock;     /* of `awaited`: the thread must not touch a closed handle, whose loop may be gone */
-    bool awaited;
+    uv_mutex_t lock; /* for setting `abandoned`: the thread must not touch a closed handle, whose loop may be gone */
+    atomic_bool abandoned;
     data_dir_job_cb done;
     void *ctx;
 };
@@ -37,7 +37,7 @@ static void let_go(struct data_dir_job *job)
 static void finish(struct data_dir_job *job)
 {
     uv_mutex_lock(&job->lock);
-    if (job->awaited)
+    if (!job->abandoned)
         ASSERT(uv_async_send(&job->finished) == 0);
     uv_mutex_unlock(&job->lock);
     let_go(job);
@@ -62,7 +62,7 @@ static void on_closed(uv_handle_t *handle)
 void data_dir_job_abandon(struct data_dir_job *job)
 {
     uv_mutex_lock(&job->lock);
-    job->awaited = false;
+    job->abandoned = true;
     uv_mutex_unlock(&job->lock);
     uv_close((uv_handle_t *)&job->finished, on_closed);
 }
@@ -88,10 +88,11 @@ struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_o
     job->path = strdup(path);
     ASSERT(job->path != NULL);
     atomic_init(&job->owners, 2);
+    atomic_init(&job->abandoned, false);
     job->order = *order;
+    job->order.withdrawn = &job->abandoned;
     job->done = done;
     job->ctx = ctx;
-    job->awaited = true;
     ASSERT(uv_mutex_init(&job->lock) == 0);
     ASSERT(uv_async_init(loop, &job->finished, on_finished) == 0);
     job->finished.data = job;

@@ -15,7 +15,7 @@ typedef void (*data_dir_job_cb)(void *ctx, const struct data_dir_state *state, c
 struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_order *order, const char *path,
                                         data_dir_job_cb done, void *ctx);
 
-/* `done` will not fire. What the job does to the directory may still happen. */
+/* `done` will not fire. The job sends no more signals; what it does to files may still happen. */
 void data_dir_job_abandon(struct data_dir_job *job);
 
 #endif

@@ -168,6 +168,7 @@ static void on_volumes(void *ctx, const struct data_dir_state *state, const stru
 }
 
 static void look(struct starter *s, enum data_dir_action action);
+static void on_killed(void *ctx, const struct data_dir_state *state, const struct error *err);
 
 /* A primary is shutting down but is needed again, and the archive or receiver that it waits for may never answer. After its last checkpoint everything is on
  * its disk. Before that checkpoint, ending it costs a crash recovery, so only coord's own shutdown is ended. A checkpoint that is being written is left to finish. */
@@ -192,7 +193,9 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
     if (is_outdated(s))
         return;
     if (err == NULL && waits_too_long(s, state) && s->kills++ < KILLS_MAX) {
-        look(s, DATA_DIR_STOP);
+        s->look =
+            data_dir_job_begin(s->config.loop, &(struct data_dir_order){ DATA_DIR_STOP, .pid = state->postmaster },
+                               s->config.data_dir, on_killed, s);
     } else if (err != NULL) {
         not_started(s, err->text, "start PostgreSQL by hand");
     } else if (s->primary && state->stands_still && s->kills++ == 0) {

@@ -423,6 +423,35 @@ TEST(a_server_that_was_not_seen_is_not_killed)
     assert_int_equal(guard_status().instance, instance);
 }
 
+TEST(an_order_to_stop_spares_another_postmaster)
+{
+    instance_id instance = guard_status().instance;
+    struct data_dir_state directory;
+    struct error err = ERROR_NONE;
+
+    assert_int_equal(
+        data_dir_do(guarded.data_dir, &(struct data_dir_order){ DATA_DIR_STOP, .pid = getpid() }, &directory, &err),
+        STATUS_OK);
+    assert_int_equal(guard_status().instance, instance);
+}
+
+/* The order has waited on a disk, and the server may have a new lease by now. */
+TEST(a_withdrawn_order_ends_no_server)
+{
+    static const atomic_bool withdrawn = true;
+    static const enum data_dir_action actions[] = { DATA_DIR_END, DATA_DIR_STOP };
+    instance_id instance = guard_status().instance;
+
+    for (unsigned i = 0; i < 2; i++) {
+        const struct data_dir_order order = { actions[i], .timeout_ms = 10000, .withdrawn = &withdrawn };
+        struct data_dir_state directory;
+        struct error err = ERROR_NONE;
+
+        assert_int_equal(data_dir_do(guarded.data_dir, &order, &directory, &err), STATUS_CANCELED);
+    }
+    assert_int_equal(guard_status().instance, instance);
+}
+
 /* The trap: the postmaster is dead, its backend lives (here: it was stopped, so it cannot notice) and would commit when it goes on. */
 TEST(orphans_are_ended_before_anything_is_proven)
 {
