@@ -165,15 +165,17 @@ static bool judge(struct names_look *l, const struct authority_check_result *res
         else
             silent = answer;
     }
-    if (elsewhere != NULL && l->by_mark) {
+    if (elsewhere != NULL && !l->elsewhere) { /* it comes first: the names that are right may have filled the line */
         l->elsewhere = true;
+        l->view.text[0] = l->view.fix[0] = '\0';
+    }
+    if (elsewhere != NULL && l->by_mark) {
         text_add(l->view.text, sizeof l->view.text, "%s is not set for %s at %s: %s", TEXT_SHORT(l->name, 80), l->site,
                  TEXT_SHORT(elsewhere->server, 60), elsewhere->detail);
         fix(l, "coordctl takeover %s", l->service);
         return true;
     }
     if (elsewhere != NULL) {
-        l->elsewhere = true;
         text_add(l->view.text, sizeof l->view.text, "%s is %s at %s, not %s (%s)", TEXT_SHORT(l->name, 80),
                  TEXT_SHORT(elsewhere->detail, 60), TEXT_SHORT(elsewhere->server, 60), l->address, l->site);
         fix(l, "coordctl takeover %s; or correct `address` of %s in the services file", l->service, l->site);

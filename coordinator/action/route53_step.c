@@ -197,6 +197,13 @@ static void on_name(struct route53_step *r)
 {
     const struct route53_look *seen = &r->look;
 
+    /* action/names watches the public zones. It would take a public zone's answer for that of a private one with the same name. */
+    if (r->address != NULL && r->a->checks && r->zone.is_private && r->serves &&
+        (seen->count != 1 || !text_equal(seen->value, r->address))) {
+        step_end_failed(r->a, "%s is not %s in the private zone: coordctl takeover %s", TEXT_SHORT(seen->name, 50),
+                        r->address, r->a->config.name);
+        return;
+    }
     if (r->address != NULL) {
         r->right = r->right && seen->count == 1 && text_equal(seen->value, r->address) && seen->ttl_s == r->keys->ttl_s;
         route53_create_address(&r->batch, seen->name, r->address, r->keys->ttl_s);

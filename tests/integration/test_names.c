@@ -248,7 +248,9 @@ TEST(each_name_of_a_step_is_looked_at)
                                            " at 1 of 1 resolvers, ttl 5");
     put_route53("ns1.example.test");
     assert_true(look()->wrong);
-    assert_non_null(strstr(names_view(names, 0)->text, "; ns1.example.test is 127.0.0.1 ttl 5 at 127.0.0.1:"));
+    /* It comes first, since many names would fill the line. */
+    assert_ptr_equal(strstr(names_view(names, 0)->text, "ns1.example.test is 127.0.0.1 ttl 5 at 127.0.0.1:"),
+                     names_view(names, 0)->text);
 }
 
 static void mark(const struct dns_server *s, const char *site)

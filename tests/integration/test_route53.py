@@ -276,6 +276,11 @@ class Route53(Amazon):
         self.zone = self.sdk.create_hosted_zone(Name=ZONE, CallerReference="private", HostedZoneConfig={"PrivateZone": True},
                                                 VPC={"VPCRegion": "us-east-1", "VPCId": "vpc-1"})["HostedZone"]["Id"]
         self.assertEqual(self.check("ns.example.net"), FINE)
+        self.assertTrue(self.point_at("site-b", 2)[0])
+        self.assertEqual(self.check("ns.example.net"), FINE)
+        self.sdk.change_resource_record_sets(HostedZoneId=self.zone, ChangeBatch={"Changes": [{"Action": "UPSERT", "ResourceRecordSet": {
+            "Name": NAME, "Type": "A", "TTL": 60, "ResourceRecords": [{"Value": "192.0.2.1"}]}}]})
+        self.assertEqual(self.check("ns.example.net"), f"{NAME} is not 192.0.2.2 in the private zone: coordctl takeover app")
         self.assertTrue(self.point_at("site-b", 9)[0])
         self.assertEqual(self.there()[0], ["192.0.2.2"])
         self.assertIn("epoch 9 of site-b is published", self.check("ns.example.net"))
