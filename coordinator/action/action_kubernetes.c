@@ -484,6 +484,8 @@ static void next(struct attempt *a)
     struct allowed_program program = { .variable_count = 1, .show_output = true };
     char said[COMMAND_TEXT_MAX] = "";
 
+    if (step_awaits_news(a, next))
+        return;
     if (command_at(keys, k->cluster, a, k->place++, &program)) {
         text_set(program.environment[0], ALLOWED_WORD_MAX_BYTES, "KUBECONFIG=%s", k->cluster->config);
         say(&program, said, sizeof said);

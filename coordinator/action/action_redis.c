@@ -276,6 +276,8 @@ static void ask(struct attempt *a)
     struct url_login login;
     struct error err = ERROR_NONE;
 
+    if (step_awaits_news(a, ask))
+        return;
     if (login_read(a, keys->login, &login, &err) != STATUS_OK || program_of(a, &login, &program, &err) != STATUS_OK) {
         step_end_failed(a, "%s", err.text);
     } else {

@@ -13,6 +13,7 @@
 #include "io/secret.h"
 
 #define RESERVE_MS_MAX 100
+#define NEWS_PAUSE_MS 50
 
 struct step_work {
     struct step_pause pause; /* at most one of these four is under way */
@@ -263,6 +264,15 @@ void step_sleep(struct attempt *a, uint32_t pause_ms, void (*then)(struct attemp
 {
     if (goes_on(a))
         step_pause_begin(&work_of(a)->pause, pause_ms, then);
+}
+
+bool step_awaits_news(struct attempt *a, void (*again)(struct attempt *a))
+{
+    if (!a->env->has_just_woken(a->env->ctx))
+        return false;
+    step_waits(a, "this node, which has stood still, to catch up with the log");
+    step_sleep(a, NEWS_PAUSE_MS, again);
+    return true;
 }
 
 static void on_http(void *ctx, const struct http_response *response, const struct error *err)

@@ -68,8 +68,9 @@ struct step_env {
     /* rejoiner_trial_begin() for the local server; `done` gets `a`. NULL also if it has no rejoiner. */
     struct child *(*rejoin_trial)(void *ctx, struct attempt *a, const struct site_config *site, child_cb done);
     bool (*checks_dns_passed)(void *ctx, service_id service); /* checks_dns_passed() as of now */
-    /* plan_switch_off_objection() as of now. */
+    /* plan_switch_off_objection() or plan_watchdog_objection() as of now. */
     const char *(*switch_off_objection)(void *ctx, const struct attempt *a);
+    bool (*has_just_woken)(void *ctx); /* node_has_just_woken() */
     /* switchover_target_ready() as of now. */
     bool (*target_is_ready)(void *ctx, const struct attempt *a);
     /* runner_promotion_objection() as of now. */
@@ -150,6 +151,9 @@ enum status step_secret(const struct allowed *allowed, const char *name, const c
 void *step_self(struct attempt *a, size_t size_bytes, void (*release)(struct attempt *a));
 /* After a cancel `then` is not called: the attempt fails. */
 void step_sleep(struct attempt *a, uint32_t pause_ms, void (*then)(struct attempt *a));
+/* For an action of several commands, before each. True: this node has just woken from a freeze, and its log may be about to cancel the attempt. `again` is
+ * then called after a pause, as by step_sleep(). */
+bool step_awaits_news(struct attempt *a, void (*again)(struct attempt *a));
 /* As http_begin(). After a cancel `then` is not called: the attempt fails. */
 typedef void (*step_http_cb)(struct attempt *a, const struct http_response *response, const struct error *err);
 void step_http(struct attempt *a, const struct http_request *request, step_http_cb then);

@@ -66,10 +66,10 @@ static const char *objection_to_order(const struct device *d)
 {
     const struct attempt *a = d->level->a;
 
-    if (d->phase != PHASE_CHECK || a->step != STEP_SWITCH_OFF || d->level->cancelled)
+    if (d->phase != PHASE_CHECK || d->level->cancelled)
         return NULL;
     if (clock_left_ms(a->t0_us, PLAN_AGENT_CALL_MS) == 0) /* the leader may have given this attempt up */
-        return "this node has stalled, so it gives no order; the next attempt asks again";
+        return "this node has stalled, so it gives no order";
     return a->env->switch_off_objection(a->env->ctx, a);
 }
 

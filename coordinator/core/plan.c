@@ -514,6 +514,15 @@ const char *plan_switch_off_objection(const struct state *s, const struct operat
     return NULL;
 }
 
+const char *plan_watchdog_objection(const struct state *s, const struct operation *op, bool knows_leader)
+{
+    if (!knows_leader)
+        return "no leader is known, so this node cannot tell whether the machine must still be reset";
+    return switches_off(s, op) == 0
+               ? "the machine must stay on now: another service needs it, or no standby can take over"
+               : NULL;
+}
+
 /* A management board that died with its site would otherwise be waited for once for each of the site's services. */
 static bool second_level_has_served(const struct state *s, const struct service *svc)
 {

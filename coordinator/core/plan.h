@@ -85,6 +85,8 @@ struct phrase plan_run_left_out(const struct state *s, const struct operation *o
 bool plan_machine_serves_others(const struct state *s, const struct service *svc);
 /* Why a node must not give the order to switch off, which was assigned to it some time ago; NULL if it may. */
 const char *plan_switch_off_objection(const struct state *s, const struct operation *op, bool knows_leader);
+/* The same for the order to the watchdog. */
+const char *plan_watchdog_objection(const struct state *s, const struct operation *op, bool knows_leader);
 /* This attempt uses `switch_off_else`, if the site has that. The levels take turns. */
 bool plan_second_level(const struct state *s, const struct service *svc, const struct step_run *run);
 /* The failover waits only for the old primary's machine to be off, and that must stay on for another service. The fence then stops the server instead. */

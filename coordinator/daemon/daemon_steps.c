@@ -19,8 +19,15 @@ static const char *objects_to_switch_off(void *ctx, const struct attempt *a)
     const struct node *n = &((struct daemon *)ctx)->node;
 
     if (node_knows_leader(n) && node_was_away(n))
-        return "this node was away, and may not know of an abort yet; the next attempt asks again";
+        return "this node was away, and may not know of an abort yet, so it gives no order";
+    if (a->step == STEP_WATCHDOG)
+        return plan_watchdog_objection(n->state, &n->state->services[a->service].operation, node_knows_leader(n));
     return plan_switch_off_objection(n->state, &n->state->services[a->service].operation, node_knows_leader(n));
+}
+
+static bool has_just_woken(void *ctx)
+{
+    return node_has_just_woken(&((struct daemon *)ctx)->node);
 }
 
 static bool target_is_ready(void *ctx, const struct attempt *a)
@@ -82,6 +89,7 @@ struct step_env daemon_step_env(struct daemon *d, const char *supervise_path)
         .ctx = d,
         .switch_off_objection = objects_to_switch_off,
         .promotion_objection = objects_to_promotion,
+        .has_just_woken = has_just_woken,
         .target_is_ready = target_is_ready,
         .host_finding = host_finding,
         .checks_dns_passed = dns_is_checked,

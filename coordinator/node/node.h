@@ -283,6 +283,8 @@ bool node_acts(const struct node *n);
 site_id node_site(const struct node *n);
 /* This node has stood still or was cut off, and its applied state may still be from that time. */
 bool node_was_away(const struct node *n);
+/* The same, but only for five seconds after a freeze: for what must also be done without a leader. */
+bool node_has_just_woken(const struct node *n);
 /* The last question before pg_promote. NULL if this attempt may call it now; else why not. */
 const char *node_promotion_objection(const struct node *n, const struct attempt *a);
 /* A forced recovery has happened, and RECOVER is not in the log yet. No other command may enter before it. */

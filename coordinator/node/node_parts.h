@@ -24,8 +24,6 @@ void node_submit_waiting(struct node *n);
 
 /* node_absence.c: call in each turn and tick. */
 void node_absence_follow(struct node *n, bool cut_off);
-/* Like node_was_away(), but only for five seconds after a freeze: for what must also be done without a leader. */
-bool node_has_just_woken(const struct node *n);
 
 /* node_lead.c */
 void node_drive(struct node *n); /* proposes what core/leader wants now */

@@ -108,6 +108,9 @@ void only_the_holders_own_machine_is_a_proof(void **state)
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "naming points at another machine");
     text(site->watchdog_program, NAME_MAX_BYTES, "stays-on");
     assert_detail(must_succeed(node_a, STEP_WATCHDOG, SITE_A), "stays-on will reset the machine of site-a");
+    leaderless = true;
+    must_fail(node_a, STEP_WATCHDOG, SITE_A, "no leader is known");
+    leaderless = false;
     *lease = before;
 }
 

@@ -324,6 +324,12 @@ static const char *objects_to_switch_off(void *ctx, const struct attempt *a)
     return leaderless ? "no leader is known" : NULL;
 }
 
+static bool has_just_woken(void *ctx)
+{
+    (void)ctx;
+    return false;
+}
+
 struct rig_node *make_node(node_id self, const struct local_server *local, uint32_t deadline_ms)
 {
     struct rig_node *n = calloc(1, sizeof *n);
@@ -338,6 +344,7 @@ struct rig_node *make_node(node_id self, const struct local_server *local, uint3
                                      .locals = local,
                                      .local_count = 1,
                                      .switch_off_objection = objects_to_switch_off,
+                                     .has_just_woken = has_just_woken,
                                      .target_is_ready = target_is_ready,
                                      .promotion_objection = objects_to_promotion,
                                      .host_finding = host_finding,

@@ -2,7 +2,8 @@
  * then there is a step for each, all at once. SECRET is the name under which this host lists FROM; for kubernetes, that is a folder with kubectl, config and manifests. Prints what each attempt says; another one follows a failure, as
  * in coordd. Ends with 0 when all is done, 1 when something has failed ATTEMPTS times (1).
  * With RUN_ACTION_BY_HAND in the environment it prints what a person would type, and does nothing. With RUN_ACTION_CHECK=ADDRESS:PORT it runs the
- * action's check, and that is its resolver. RESOLVER=ADDRESS:PORT sets the resolver alone. */
+ * action's check, and that is its resolver. RESOLVER=ADDRESS:PORT sets the resolver alone.
+ * With WAKES_AFTER=N the node stands still during command N, and never catches up; after DEADLINE_MS the attempt is cancelled. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +25,14 @@
 static void wake(void *ctx)
 {
     (void)ctx; /* the loop below looks by itself */
+}
+
+static bool has_just_woken(void *ctx)
+{
+    static unsigned asked;
+
+    (void)ctx;
+    return getenv("WAKES_AFTER") != NULL && asked++ >= strtoul(getenv("WAKES_AFTER"), NULL, 10);
 }
 
 static void text(char *out, size_t capacity_bytes, const char *value)
@@ -88,8 +97,10 @@ static bool run_all(struct exec *exec, struct runner *runner, uv_loop_t *loop, c
         if (!done[i])
             start(exec, runner, argv, json_item(keys, i), &attempts[i]);
     for (size_t i = 0; i < count; i++) {
-        while (!done[i] && !attempts[i].ended)
+        while (!done[i] && !attempts[i].ended) {
             (void)uv_run(loop, UV_RUN_ONCE);
+            attempts[i].cancelled = getenv("WAKES_AFTER") != NULL && step_left_ms(&attempts[i]) == 1;
+        }
         if (!done[i])
             (void)printf("%s\n", attempts[i].result.detail);
         done[i] = done[i] || attempts[i].result.ok;
@@ -116,6 +127,7 @@ int main(int argc, char **argv)
                                .locals = &local,
                                .local_count = 1,
                                .state_dir = "",
+                               .has_just_woken = has_just_woken,
                                .child = { .supervise_path = SUPERVISE_PATH, .grace_ms = 100 } };
     bool done[STEPS_MAX] = { false }, all = false;
     struct json_t *keys, *one;

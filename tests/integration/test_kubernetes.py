@@ -125,6 +125,11 @@ class Kubernetes(unittest.TestCase):
         self.cluster.hold_node(False)
         self.assertRegex(process.communicate(timeout=60)[0], "^1 workload stopped")
 
+    def test_a_node_that_has_stood_still_scales_nothing_before_it_has_caught_up(self) -> None:
+        with mock.patch.dict(os.environ, WAKES_AFTER="1", DEADLINE_MS="6000"):
+            self.assertFalse(self.do(apply="worker.yaml", workloads=["deployment/worker"], replicas=3)[0])
+        self.assertNotEqual(self.cluster.get(*WORKER)["spec"]["replicas"], 3)
+
     def test_a_workload_that_was_overdue_before_the_move_is_waited_for(self) -> None:
         self.cluster.start = False
         edit(self.host / "manifests/worker.yaml", "replicas: 2", "replicas: 2\n  progressDeadlineSeconds: 1")

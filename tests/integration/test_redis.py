@@ -74,6 +74,11 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
             self.assertEqual(self.ask(self.replica, "GET", "who"), "a")
         self.assertEqual(self.ask(self.replica, "SET", "who", "b"), "OK")
 
+    def test_a_node_that_has_stood_still_promotes_nothing_before_it_has_caught_up(self) -> None:
+        with mock.patch.dict(os.environ, WAKES_AFTER="1", DEADLINE_MS="2000"):
+            self.assertFalse(self.do("promote", self.url(self.replica))[0])
+        self.assertIn("slave", self.ask(self.replica, "ROLE"))
+
     def test_a_replica_without_a_copy_is_not_promoted(self) -> None:
         empty = self.start(f"replicaof 127.0.0.1 {free_port()}\ndbfilename none.rdb")
         self.assertIn("Redis is empty", self.do("promote", self.url(empty))[1])

@@ -546,6 +546,16 @@ TEST_ON(the_watchdog_is_the_last_level_and_proves_nothing, struct core *k)
     assert_accepted(core_promote(k, B), k);
 }
 
+TEST_ON(the_watchdog_gets_no_order_that_has_become_wrong_since_it_was_assigned, struct core *k)
+{
+    fail_to_fence(k);
+    assert_accepted(core_assign(k, STEP_WATCHDOG, A), k);
+    assert_null(plan_watchdog_objection(&k->state, core_operation(k), true));
+    assert_says(plan_watchdog_objection(&k->state, core_operation(k), false), "no leader is known");
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_says(plan_watchdog_objection(&k->state, core_operation(k), true), "must stay on");
+}
+
 TEST_ON(a_machine_is_reset_once_and_only_when_nothing_else_is_left, struct core *k)
 {
     fail_to_fence(k);
