@@ -631,7 +631,8 @@ follow_primary() { # in DIRECTORY
         done
     fi
     touch "$1/postgresql.auto.conf"
-    sed -i -e '/^primary_conninfo\|^primary_slot_name/d' -e '$a\' "$1/postgresql.auto.conf" # the last line may lack its end
+    # The interval is the one that a sever has left (postgres/sever.c). The last line may lack its end.
+    sed -i -e "/^primary_conninfo\|^primary_slot_name\|^wal_retrieve_retry_interval = '99ms'/d" -e '$a\' "$1/postgresql.auto.conf"
     printf "primary_conninfo = '%s'\nprimary_slot_name = '%s'\n" "${conninfo//\'/\'\'}" "$slot" >>"$1/postgresql.auto.conf"
     touch "$1/standby.signal"
     sync "$1/postgresql.auto.conf" "$1/standby.signal" "$1"

@@ -6,8 +6,8 @@
 #include "base/crc32c.h"
 #include "io/disk_file.h"
 
-#define SAVED_MAGIC 0x53455601u /* "SEV", version 1 */
-#define FILE_MAX (SAVED_CONNINFO_MAX + 128)
+#define SAVED_MAGIC 0x53455602u /* "SEV", version 2 */
+#define FILE_MAX (sizeof(struct saved_settings) + 32)
 
 enum status saved_settings_write(const char *path, const struct saved_settings *saved, struct error *err)
 {
@@ -18,6 +18,9 @@ enum status saved_settings_write(const char *path, const struct saved_settings *
     writer_u32(&w, SAVED_MAGIC);
     writer_string(&w, saved->primary_conninfo);
     writer_string(&w, saved->retry_interval);
+    writer_bool(&w, saved->conninfo_altered);
+    writer_bool(&w, saved->interval_altered);
+    writer_string(&w, saved->primary);
     writer_u32(&w, crc32c(0, buffer, w.used));
     if (!writer_ok(&w))
         return error_set(err, STATUS_INVALID, "the settings to save are too long");
@@ -41,6 +44,9 @@ enum status saved_settings_read(const char *path, struct saved_settings *saved, 
     magic = reader_u32(&r);
     reader_string(&r, saved->primary_conninfo, sizeof saved->primary_conninfo);
     reader_string(&r, saved->retry_interval, sizeof saved->retry_interval);
+    saved->conninfo_altered = reader_bool(&r);
+    saved->interval_altered = reader_bool(&r);
+    reader_string(&r, saved->primary, sizeof saved->primary);
     sum = crc32c(0, buffer, r.used);
     if (magic != SAVED_MAGIC || reader_u32(&r) != sum || !reader_done(&r))
         return error_set(err, STATUS_CORRUPT, "%s is damaged: set primary_conninfo by hand", path);

@@ -4,6 +4,9 @@
 #ifndef COORD_POSTGRES_SAVED_SETTINGS_H
 #define COORD_POSTGRES_SAVED_SETTINGS_H
 
+#include <stdbool.h>
+
+#include "base/limits.h"
 #include "base/status.h"
 
 #define SAVED_CONNINFO_MAX 2048
@@ -11,6 +14,9 @@
 struct saved_settings {
     char primary_conninfo[SAVED_CONNINFO_MAX];
     char retry_interval[32]; /* wal_retrieve_retry_interval */
+    bool conninfo_altered,
+        interval_altered;         /* the value came from ALTER SYSTEM, and not from a file that a person keeps */
+    char primary[NAME_MAX_BYTES]; /* the site that was the primary then */
 };
 
 /* The file is replaced whole or not at all, and is on the disk when this returns. */

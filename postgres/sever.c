@@ -14,9 +14,10 @@
  * then ends that receiver too. */
 #define GONE_LOOKS 3
 #define REPLAY_POLL_MS 50
+#define RELOAD_LOOKS 20 /* until a reload counts as ignored */
 
-/* Bounds how long a promotion may sleep after the receiver has ended; the default is 5 s. */
-#define SEVERED_RETRY_INTERVAL "100ms"
+/* Bounds how long a promotion may sleep after the receiver has ended; the default is 5 s. By this odd value postgres/rejoin.sh knows the line as ours. */
+#define SEVERED_RETRY_INTERVAL "99ms"
 
 /* The steps, in order. Each step begins when the previous step has its answer. */
 enum sever_phase { LOOK, SAVE, SET_CONNINFO, SET_INTERVAL, RELOAD, GONE, GONE_WAIT, POSITION, LAST };
@@ -26,6 +27,7 @@ enum unsever_phase {
     BACK_CONNINFO,
     BACK_INTERVAL,
     BACK_RELOAD,
+    BACK_LOOK_AGAIN,
     BACK_FORGET,
     BACK_POSITION,
     BACK_LAST
@@ -35,22 +37,24 @@ struct sever {
     struct session session;
     enum sever_phase phase; /* the next one */
     enum unsever_phase back_phase;
-    uint32_t gone_count;
+    uint32_t gone_count, reload_looks;
     bool awaits_replay;
     bool reload_ignored; /* at the last look the receiver ran, and primary_conninfo was still set */
     uint64_t confirmed_lsn;
     char saved_path[PATH_MAX];
-    char slot[NAME_MAX_BYTES];
+    char slot[NAME_MAX_BYTES], primary[NAME_MAX_BYTES];
     struct saved_settings saved;
     uv_work_t work; /* on the file of saved settings */
     struct error work_err;
 };
 
+#define ALTERED_SQL(name) "(SELECT sourcefile LIKE '%/postgresql.auto.conf' FROM pg_settings WHERE name = '" name "')"
 static const char look_sql[] =
     "SELECT pg_is_in_recovery(), current_setting('primary_conninfo'),"
     " current_setting('wal_retrieve_retry_interval'),"
-    " pg_has_role(current_user, 'pg_read_all_stats', 'USAGE'), current_setting('primary_slot_name')";
-enum look_column { IN_RECOVERY, CONNINFO, INTERVAL, SEES_RECEIVER, SLOT };
+    " pg_has_role(current_user, 'pg_read_all_stats', 'USAGE'), current_setting('primary_slot_name')," ALTERED_SQL(
+        "primary_conninfo") "," ALTERED_SQL("wal_retrieve_retry_interval");
+enum look_column { IN_RECOVERY, CONNINFO, INTERVAL, SEES_RECEIVER, SLOT, CONNINFO_ALTERED, INTERVAL_ALTERED };
 
 #define GONE_REST_SQL SESSION_BACKLOG_SQL ", current_setting('primary_conninfo') <> ''"
 enum gone_column { IS_GONE, BACKLOG, STILL_SET };
@@ -121,6 +125,9 @@ static enum status look(struct sever *v)
     if (!text_copy(v->saved.primary_conninfo, sizeof v->saved.primary_conninfo, session_cell(s, CONNINFO)) ||
         !text_copy(v->saved.retry_interval, sizeof v->saved.retry_interval, session_cell(s, INTERVAL)))
         return error_set(&s->err, STATUS_FULL, "primary_conninfo is too long to be saved");
+    v->saved.conninfo_altered = session_flag(s, CONNINFO_ALTERED);
+    v->saved.interval_altered = session_flag(s, INTERVAL_ALTERED);
+    text_set(v->saved.primary, sizeof v->saved.primary, "%s", v->primary);
     return STATUS_OK;
 }
 
@@ -194,6 +201,35 @@ static void on_error(struct session *s)
                     "PostgreSQL ignores the reload that ends its WAL receiver: correct the file that its log names");
 }
 
+/* A copy in postgresql.auto.conf would hide every later change of the person's own file. */
+static void put_back(struct session *s, const char *name, const char *value, bool altered)
+{
+    char sql[100];
+
+    text_set(sql, sizeof sql, "ALTER SYSTEM RESET %s", name);
+    if (altered)
+        session_alter(s, name, value);
+    else
+        session_query(s, sql);
+}
+
+static bool leads_to_the_primary(const struct sever *v)
+{
+    return text_equal(v->saved.primary, v->primary);
+}
+
+/* The answer to BACK_LOOK_AGAIN. While the empty value is in force, the next sever saves nothing and overwrites what was put back, so the file must stay. */
+static void forget_when_in_force(struct sever *v)
+{
+    if (session_cell(&v->session, CONNINFO)[0] != '\0' || !leads_to_the_primary(v)) {
+        work_begin(v, file_forget);
+        return;
+    }
+    if (++v->reload_looks < RELOAD_LOOKS)
+        v->back_phase = BACK_LOOK_AGAIN;
+    session_wait(&v->session, SESSION_POLL_MS);
+}
+
 static void unsever_step(struct session *s)
 {
     struct sever *v = (struct sever *)s;
@@ -209,19 +245,23 @@ static void unsever_step(struct session *s)
         return;
     case BACK_CONNINFO:
         /* While the saved value is still in force, the file may hold the empty one already: the sever broke off before its reload. */
-        if (session_cell(s, CONNINFO)[0] == '\0' || text_equal(session_cell(s, CONNINFO), v->saved.primary_conninfo))
-            session_alter(s, "primary_conninfo", v->saved.primary_conninfo);
+        if (leads_to_the_primary(v) &&
+            (session_cell(s, CONNINFO)[0] == '\0' || text_equal(session_cell(s, CONNINFO), v->saved.primary_conninfo)))
+            put_back(s, "primary_conninfo", v->saved.primary_conninfo, v->saved.conninfo_altered);
         else
-            session_next(s); /* somebody has set primary_conninfo since the sever: keep the newer value */
+            session_next(s); /* the saved value is outdated, or somebody has set a newer one since the sever */
         return;
     case BACK_INTERVAL:
-        session_alter(s, "wal_retrieve_retry_interval", v->saved.retry_interval);
+        put_back(s, "wal_retrieve_retry_interval", v->saved.retry_interval, v->saved.interval_altered);
         return;
     case BACK_RELOAD:
         session_reload(s);
         return;
+    case BACK_LOOK_AGAIN:
+        session_query(s, look_sql);
+        return;
     case BACK_FORGET:
-        work_begin(v, file_forget);
+        forget_when_in_force(v);
         return;
     case BACK_POSITION:
         session_query(s, position_sql);
@@ -233,12 +273,13 @@ static void unsever_step(struct session *s)
     }
 }
 
-struct session *sever_begin(struct session_request request, const char *saved_path, const char *slot,
+struct session *sever_begin(struct session_request request, struct sever_file file, const char *slot,
                             uint64_t confirmed_lsn, bool awaits_replay)
 {
     struct sever *v = session_begin(request, sizeof *v, sever_step);
 
-    text_set(v->saved_path, sizeof v->saved_path, "%s", saved_path);
+    text_set(v->saved_path, sizeof v->saved_path, "%s", file.path);
+    text_set(v->primary, sizeof v->primary, "%s", file.primary);
     text_set(v->slot, sizeof v->slot, "%s", slot);
     v->confirmed_lsn = confirmed_lsn;
     v->awaits_replay = awaits_replay;
@@ -246,10 +287,11 @@ struct session *sever_begin(struct session_request request, const char *saved_pa
     return &v->session;
 }
 
-struct session *unsever_begin(struct session_request request, const char *saved_path)
+struct session *unsever_begin(struct session_request request, struct sever_file file)
 {
     struct sever *v = session_begin(request, sizeof *v, unsever_step);
 
-    text_set(v->saved_path, sizeof v->saved_path, "%s", saved_path);
+    text_set(v->saved_path, sizeof v->saved_path, "%s", file.path);
+    text_set(v->primary, sizeof v->primary, "%s", file.primary);
     return &v->session;
 }

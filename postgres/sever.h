@@ -2,7 +2,7 @@
  * A synchronous primary that waits only for severed standbys can acknowledge nothing. In other cases severing keeps the candidates' positions still
  * while they are compared. core/ decides when to sever and when to reverse it.
  *
- * Order: the settings in force are saved to `saved_path` (written, synced, renamed) → primary_conninfo = '' and a short wal_retrieve_retry_interval →
+ * Order: the settings in force are saved to a file (written, synced, renamed) → primary_conninfo = '' and a short wal_retrieve_retry_interval →
  * reload → the receiver process is gone → only then is the position read. Severing succeeds on a severed server and on one without a receiver. A primary
  * is refused.
  *
@@ -13,17 +13,22 @@
 
 #include "postgres/session.h"
 
-/* Both copy their arguments, and fill what position_begin() fills. `saved_path` is a file on this node, outside the data directory; it
- * holds a secret, so it is made 0600. */
+struct sever_file {
+    const char *path; /* on this node, outside the data directory; it holds a secret, so it is made 0600 */
+    const char *
+        primary; /* the site that is the primary now. The file outlasts a promotion, and must not lead back to an earlier primary */
+};
+
+/* Both copy their arguments, and fill what position_begin() fills. */
 
 /* The position is frozen. `slot` "": any standby; else only a standby with that primary_slot_name is severed, and any other server is
  * STATUS_FAILED. After a failure either nothing has changed or the receiver is off; unsever handles both. `awaits_replay` false: the position of a
  * standby that has just started may be too low (postgres/position.h). A standby that has received `confirmed_lsn` is waited for until it has replayed it. */
-struct session *sever_begin(struct session_request request, const char *saved_path, const char *slot,
+struct session *sever_begin(struct session_request request, struct sever_file file, const char *slot,
                             uint64_t confirmed_lsn, bool awaits_replay);
 
 /* Puts the saved settings back, also on a server that was promoted meanwhile, and succeeds when nothing is saved. The result is read right
- * after the reload, so the receiver may not run yet. */
-struct session *unsever_begin(struct session_request request, const char *saved_path);
+ * after the reload, so the receiver may not run yet. If PostgreSQL ignores the reload, this succeeds too, and the file stays. */
+struct session *unsever_begin(struct session_request request, struct sever_file file);
 
 #endif

@@ -11,10 +11,10 @@
 #define SAVED_PATH_MAX_BYTES 512
 
 /* The file that keeps the settings which sever replaces. */
-static const char *saved_path(const struct attempt *a, char out[SAVED_PATH_MAX_BYTES])
+static struct sever_file saved_file(const struct attempt *a, char out[SAVED_PATH_MAX_BYTES])
 {
     text_set(out, SAVED_PATH_MAX_BYTES, "%s/severed-%s", a->env->state_dir, a->config.name);
-    return out;
+    return (struct sever_file){ out, a->primary_name };
 }
 
 /* The most that is known of the old primary's WAL: what this node saw of it last, or where it was proven closed. */
@@ -78,7 +78,7 @@ static void sever_now(struct attempt *a)
 
     step_waits(a, "the WAL receiver of %s to end and its position to be read", a->site_name);
     /* A position that is too low is better than none: after that many failures another standby would be taken without a comparison. */
-    a->self = sever_begin(step_session(a, on_severed), saved_path(a, path), a->slot, a->confirmed_lsn,
+    a->self = sever_begin(step_session(a, on_severed), saved_file(a, path), a->slot, a->confirmed_lsn,
                           a->config.site_count == 2 || a->number < SEVER_TRIES);
 }
 
@@ -124,7 +124,7 @@ static void begin_reconnect(struct attempt *a)
     if (!step_has_local(a))
         return;
     step_waits(a, "PostgreSQL at %s to take its WAL receiver's settings back", a->site_name);
-    a->self = unsever_begin(step_session(a, on_reconnected), saved_path(a, path));
+    a->self = unsever_begin(step_session(a, on_reconnected), saved_file(a, path));
 }
 
 const struct step_method step_sever = { .begin = begin_sever, .cancel = step_session_cancel };

@@ -26,12 +26,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     (void)read_bytes(data, size, &saved);
     writer_init(&w, bytes, sizeof bytes);
-    writer_u32(&w, 0x53455601u);
+    writer_u32(&w, 0x53455602u);
     writer_bytes(&w, data, size);
     writer_u32(&w, crc32c(0, bytes, w.used));
     if (read_bytes(bytes, w.used, &saved) != STATUS_OK)
         return 0;
-    ASSERT(strlen(saved.primary_conninfo) + strlen(saved.retry_interval) + 4 == size);
+    ASSERT(strlen(saved.primary_conninfo) + strlen(saved.retry_interval) + strlen(saved.primary) + 8 == size);
     bytes[w.used - 1] ^= 1;
     ASSERT(read_bytes(bytes, w.used, &saved) == STATUS_CORRUPT);
     return 0;

@@ -5,6 +5,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "base/text.h"
 #include "io/clock.h"
 #include "postgres/checkpoint.h"
 #include "postgres/position.h"
@@ -59,6 +60,8 @@ static struct session_result ends(const struct session *begun, enum status expec
     return outcome.result;
 }
 
+static const struct sever_file saved_file = { saved_path, "site-a" };
+
 static struct session_result position_of(const struct pg_server *s)
 {
     return ends(position_begin(at(s)), STATUS_OK);
@@ -66,12 +69,12 @@ static struct session_result position_of(const struct pg_server *s)
 
 static struct session_result sever(const struct pg_server *s, const char *slot, enum status expected)
 {
-    return ends(sever_begin(at(s), saved_path, slot, 0, true), expected);
+    return ends(sever_begin(at(s), saved_file, slot, 0, true), expected);
 }
 
 static void unsever(const struct pg_server *s)
 {
-    (void)ends(unsever_begin(at(s), saved_path), STATUS_OK);
+    (void)ends(unsever_begin(at(s), saved_file), STATUS_OK);
 }
 
 TEST(positions_of_a_pair_agree)
@@ -103,7 +106,7 @@ TEST(a_server_that_cannot_be_identified_in_time_is_left_alone)
     struct session_request request = at(&standby);
 
     request.check = &check;
-    (void)ends(sever_begin(request, saved_path, "", 0, true), STATUS_TIMED_OUT);
+    (void)ends(sever_begin(request, saved_file, "", 0, true), STATUS_TIMED_OUT);
     assert_says(outcome.err.text, "could not be identified");
     assert_true(check_abandoned);
     assert_true(position_of(&standby).receiver_streaming);
@@ -140,7 +143,7 @@ TEST(a_severed_standby_stays_where_it_is_until_it_is_reversed)
 /* The sever is canceled when it has written the empty primary_conninfo, and has not reloaded yet. */
 TEST(a_sever_that_broke_off_before_its_reload_is_reversed)
 {
-    struct session *s = sever_begin(at(&standby), saved_path, "", 0, true);
+    struct session *s = sever_begin(at(&standby), saved_file, "", 0, true);
     static const char written[] = "SELECT setting = '' FROM pg_file_settings WHERE name = 'primary_conninfo'";
 
     while (strcmp(pg_server_sql(&standby, written), "t") != 0)
@@ -150,6 +153,45 @@ TEST(a_sever_that_broke_off_before_its_reload_is_reversed)
     unsever(&standby);
     assert_string_equal(pg_server_sql(&standby, written), "f");
     pg_server_await(&standby, "SELECT status FROM pg_stat_wal_receiver", "streaming");
+}
+
+TEST(a_standby_is_not_led_back_to_an_earlier_primary)
+{
+    static struct pg_server third;
+
+    pg_server_create_standby(&third, "third", &primary);
+    (void)sever(&third, "", STATUS_OK);
+    (void)ends(unsever_begin(at(&third), (struct sever_file){ saved_path, "site-b" }), STATUS_OK);
+    pg_server_await(&third, "SHOW wal_retrieve_retry_interval", "5s");
+    assert_string_equal(pg_server_sql(&third, "SHOW primary_conninfo"), "");
+    assert_int_not_equal(access(saved_path, F_OK), 0);
+    pg_server_signal_wait(&third, SIGINT);
+}
+
+TEST(settings_from_a_persons_file_come_from_there_again_also_after_ignored_reloads)
+{
+    static const char own[] = "SELECT count(*) FROM pg_settings WHERE sourcefile LIKE '%/postgresql.conf' AND "
+                              "name IN ('primary_conninfo', 'wal_retrieve_retry_interval')";
+    static struct pg_server kept;
+    char lines[1000];
+
+    pg_server_create_standby(&kept, "kept", &primary);
+    text_set(lines, sizeof lines,
+             "wal_retrieve_retry_interval = 3s\nprimary_conninfo = %s\ninclude_if_exists = '%s.conf'\n",
+             pg_server_sql(&kept, "SELECT quote_literal(current_setting('primary_conninfo'))"), saved_path);
+    pg_server_configure(&kept, lines);
+    (void)pg_server_sql(&kept, "ALTER SYSTEM RESET primary_conninfo");
+    (void)pg_server_sql(&kept, "SELECT pg_reload_conf()");
+    pg_server_await(&kept, own, "2");
+    (void)sever(&kept, "", STATUS_OK);
+    text_set(lines, sizeof lines, "%s.conf", saved_path);
+    write_text(lines, "this is no setting\n");
+    unsever(&kept);
+    (void)sever(&kept, "", STATUS_OK); /* it finds the empty value still in force */
+    assert_int_equal(unlink(lines), 0);
+    unsever(&kept);
+    pg_server_await(&kept, own, "2");
+    pg_server_signal_wait(&kept, SIGINT);
 }
 
 static void pause_replay(const struct pg_server *s)
@@ -172,7 +214,7 @@ TEST(a_sever_waits_until_the_confirmed_position_is_replayed)
     (void)snprintf(received, sizeof received, "SELECT pg_last_wal_receive_lsn() - '0/0' >= %" PRIu64, confirmed_lsn);
     pg_server_await(&standby, received, "t");
     assert_true(receiver > 0 && kill(receiver, SIGTERM) == 0); /* a paused replay would keep it */
-    s = sever_begin(at(&standby), saved_path, "", confirmed_lsn, true);
+    s = sever_begin(at(&standby), saved_file, "", confirmed_lsn, true);
     for (int turn = 0; turn < 100 && !outcome.ended; turn++) /* several times what a sever needs that does not wait */
         (void)uv_run(&loop, UV_RUN_ONCE);
     (void)pg_server_sql(&standby, "SELECT pg_wal_replay_resume()");
@@ -261,7 +303,7 @@ static void a_server_that_hangs_is_not_said_to_replay(struct session_request req
 {
     request.timeout_ms = 6000;
     request.replays = hang_at_replay;
-    (void)ends(sever_begin(request, saved_path, "", 0, true), STATUS_TIMED_OUT);
+    (void)ends(sever_begin(request, saved_file, "", 0, true), STATUS_TIMED_OUT);
     assert_true(hung > 0 && kill(hung, SIGCONT) == 0);
     assert_null(strstr(outcome.err.text, "to replay"));
 }
@@ -286,7 +328,7 @@ TEST(a_sever_and_a_promotion_that_wait_for_the_replay_say_so)
     assert_int_equal(kill(replayer, SIGSTOP), 0);
     (void)pg_server_sql(&primary, "CREATE TABLE unreplayed AS SELECT generate_series(1, 30000)");
     pg_server_await(&slow, "SELECT pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn() > 1024 * 1024", "t");
-    (void)ends(sever_begin(briefly_at(&slow), saved_path, "", 0, true), STATUS_TIMED_OUT);
+    (void)ends(sever_begin(briefly_at(&slow), saved_file, "", 0, true), STATUS_TIMED_OUT);
     assert_says(outcome.err.text, " kB to replay");
     a_server_that_hangs_is_not_said_to_replay(at(&slow));
     told_kb = 0;
@@ -314,7 +356,7 @@ TEST(a_sever_whose_reload_is_ignored_says_so)
 
     pg_server_create_standby(&deaf, "unread", &primary);
     pg_server_configure(&deaf, "include 'missing.conf'\n");
-    (void)ends(sever_begin(briefly_at(&deaf), saved_path, "", 0, true), STATUS_TIMED_OUT);
+    (void)ends(sever_begin(briefly_at(&deaf), saved_file, "", 0, true), STATUS_TIMED_OUT);
     assert_says(outcome.err.text, "ignores the reload");
     pg_server_signal_wait(&deaf, SIGQUIT);
     assert_int_equal(unlink(saved_path), 0);
@@ -360,7 +402,7 @@ TEST(a_role_that_cannot_see_the_receiver_severs_nothing)
         &primary, "CREATE ROLE blind LOGIN IN ROLE pg_read_all_settings; GRANT CONNECT ON DATABASE coord TO blind");
     pg_server_await(&standby, "SELECT count(*) FROM pg_roles WHERE rolname = 'blind'", "1");
     (void)snprintf(conninfo, sizeof conninfo, "%s user=blind", standby.socket_conninfo);
-    (void)ends(sever_begin(with(conninfo), saved_path, "", 0, true), STATUS_REFUSED);
+    (void)ends(sever_begin(with(conninfo), saved_file, "", 0, true), STATUS_REFUSED);
     assert_non_null(strstr(outcome.err.text, "needs pg_monitor"));
 }
 

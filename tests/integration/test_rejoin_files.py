@@ -82,6 +82,13 @@ class FilesTest(Pair):
         self.assertIn("it streams", self.rejoin().stdout)
         self.assertEqual(self.old.sql("SHOW work_mem"), [("7000kB",)])
 
+    def test_the_short_interval_of_a_sever_ends_with_the_rejoin(self):
+        before = self.old.sql("SHOW wal_retrieve_retry_interval")
+        self.old.sql("ALTER SYSTEM SET wal_retrieve_retry_interval = '99ms'")
+        self.part(lost=False)
+        self.assertIn("it streams", self.rejoin().stdout)
+        self.assertEqual(self.old.sql("SHOW wal_retrieve_retry_interval"), before)
+
     def test_pg_rewind_may_be_idle_for_longer_than_a_client(self):
         self.part()
         self.new.sql("ALTER SYSTEM SET idle_session_timeout = '1h'")
