@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -73,15 +74,20 @@ static int by_time(const void *a, const void *b)
     return x->id < y->id ? -1 : x->id > y->id ? 1 : 0;
 }
 
-/* Remembers the reports in `dir`; only the newest, if there are more than fit. */
-static void remember_those_in(struct kept_reports *k, DIR *dir)
+/* Remembers the reports in `dir`; only the newest, if there are more than fit. False: see errno. */
+static bool remember_those_in(struct kept_reports *k, DIR *dir)
 {
     struct found found[KEPT_REPORTS_MAX + 1];
     struct stat st;
 
-    for (struct dirent *e; (e = readdir(dir)) != NULL;) {
-        if (id_of(e->d_name) == 0 || fstatat(dirfd(dir), e->d_name, &st, 0) != 0)
+    for (struct dirent *e; (errno = 0, e = readdir(dir)) != NULL;) {
+        if (id_of(e->d_name) == 0)
             continue;
+        if (fstatat(dirfd(dir), e->d_name, &st, 0) != 0) {
+            if (errno != ENOENT)
+                break;
+            continue;
+        }
         found[k->count++] =
             (struct found){ st.st_mtim.tv_sec * INT64_C(1000000000) + st.st_mtim.tv_nsec, id_of(e->d_name) };
         qsort(found, k->count, sizeof found[0], by_time);
@@ -90,6 +96,7 @@ static void remember_those_in(struct kept_reports *k, DIR *dir)
     }
     for (size_t i = 0; i < k->count; i++)
         k->ids[i] = found[i].id;
+    return errno == 0;
 }
 
 struct listing {
@@ -109,13 +116,14 @@ static void list(uv_work_t *work)
 
     k->count = 0;
     if (path_of(k, 0, path, &l->err) == STATUS_OK && (dir = opendir(path)) != NULL) {
-        remember_those_in(k, dir);
+        if (!remember_those_in(k, dir))
+            error_set(&l->err, STATUS_FAILED, "%s: %m", path);
         (void)closedir(dir);
     } else if (l->err.status == STATUS_OK && errno != ENOENT) {
         error_set(&l->err, STATUS_FAILED, "%s: %m", path);
     }
     l->listed = l->err.status == STATUS_OK;
-    if (k->count > 0 && path_of(k, k->ids[k->count - 1], path, &l->err) == STATUS_OK) {
+    if (l->listed && k->count > 0 && path_of(k, k->ids[k->count - 1], path, &l->err) == STATUS_OK) {
         text = malloc(REPORT_MAX_BYTES + 1);
         ASSERT(text != NULL);
         if (disk_file_read(path, text, REPORT_MAX_BYTES, &length, &l->err) == STATUS_OK) {
@@ -155,20 +163,18 @@ static void list_begin(struct kept_reports *k)
 /* --- writing --- */
 
 /* A restart orders the files by their times. Two may get the same one, and the clock may be set back. */
-static enum status stamp_after_previous(struct report *r, const char *path)
+static time_t time_after_previous(struct report *r)
 {
-    char other[PATH_MAX];
-    struct stat own, previous;
+    char path[PATH_MAX];
+    struct stat previous;
+    time_t now_s = time(NULL);
+    bool has =
+        r->previous != 0 && path_of(r->kept, r->previous, path, &r->err) == STATUS_OK && stat(path, &previous) == 0;
 
-    if (r->previous == 0 || path_of(r->kept, r->previous, other, &r->err) != STATUS_OK || stat(other, &previous) != 0 ||
-        (stat(path, &own) == 0 && own.st_mtime > previous.st_mtime))
-        return r->err.status;
-    previous.st_mtim.tv_sec++;
-    if (utimensat(AT_FDCWD, path, (struct timespec[]){ previous.st_mtim, previous.st_mtim }, 0) != 0)
-        return error_set(&r->err, STATUS_FAILED, "%s: %m", path);
-    return STATUS_OK;
+    return has && previous.st_mtime >= now_s ? previous.st_mtime + 1 : now_s;
 }
 
+/* The oldest goes first. Left behind by a crash, it would never be removed, and the chain would have a gap after it. */
 static void write_report(uv_work_t *work)
 {
     struct report *r = work->data;
@@ -176,11 +182,10 @@ static void write_report(uv_work_t *work)
 
     if (path_of(r->kept, 0, path, &r->err) == STATUS_OK && mkdir(path, 0700) != 0 && errno != EEXIST)
         error_set(&r->err, STATUS_FAILED, "%s: %m", path);
-    if (r->err.status == STATUS_OK && path_of(r->kept, r->id, path, &r->err) == STATUS_OK &&
-        disk_file_write(path, r->text, strlen(r->text), &r->err) == STATUS_OK &&
-        stamp_after_previous(r, path) == STATUS_OK && r->surplus != 0 &&
-        path_of(r->kept, r->surplus, path, &r->err) == STATUS_OK)
+    if (r->err.status == STATUS_OK && r->surplus != 0 && path_of(r->kept, r->surplus, path, &r->err) == STATUS_OK)
         (void)disk_file_remove(path, &r->err);
+    if (r->err.status == STATUS_OK && path_of(r->kept, r->id, path, &r->err) == STATUS_OK)
+        (void)disk_file_write_dated(path, r->text, strlen(r->text), time_after_previous(r), &r->err);
 }
 
 static void write_next(struct kept_reports *k, const struct state *s);

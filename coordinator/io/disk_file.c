@@ -63,6 +63,13 @@ static enum status sync_around(const char *path, struct error *err)
 
 enum status disk_file_write(const char *path, const void *bytes, size_t length, struct error *err)
 {
+    return disk_file_write_dated(path, bytes, length, 0, err);
+}
+
+enum status disk_file_write_dated(const char *path, const void *bytes, size_t length, time_t modified_s,
+                                  struct error *err)
+{
+    const struct timespec times[2] = { { .tv_sec = modified_s }, { .tv_sec = modified_s } };
     char fresh[PATH_MAX];
     bool written;
     int fd, why;
@@ -74,7 +81,8 @@ enum status disk_file_write(const char *path, const void *bytes, size_t length, 
     if (fd < 0)
         return error_set(err, STATUS_FAILED, "%s: %m", fresh);
     errno = ENOSPC; /* what a short write means */
-    written = write(fd, bytes, length) == (ssize_t)length && fsync(fd) == 0;
+    written =
+        write(fd, bytes, length) == (ssize_t)length && (modified_s == 0 || futimens(fd, times) == 0) && fsync(fd) == 0;
     why = errno;
     if (close(fd) != 0 && written) {
         written = false;

@@ -11,6 +11,9 @@
 enum status disk_file_read(const char *path, void *out, size_t capacity, size_t *length, struct error *err);
 /* Creates or replaces the file, readable by its owner alone. */
 enum status disk_file_write(const char *path, const void *bytes, size_t length, struct error *err);
+/* The same, and the file has this modification time, in seconds since 1970, as soon as it has its name. 0: now. */
+enum status disk_file_write_dated(const char *path, const void *bytes, size_t length, time_t modified_s,
+                                  struct error *err);
 /* Removing what is not there succeeds. */
 enum status disk_file_remove(const char *path, struct error *err);
 enum status disk_sync_directory(const char *path, struct error *err);

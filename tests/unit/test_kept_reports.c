@@ -327,6 +327,22 @@ TEST_ON(nothing_is_written_until_the_folder_can_be_read, struct place *p)
     assert_int_equal(p->made, 2);
 }
 
+TEST_ON(a_report_that_cannot_be_looked_at_is_not_replaced, struct place *p)
+{
+    char path[120], target[4];
+
+    end_operation(p, 5);
+    live(p, KEPT_REPORT_AFTER_MS);
+    text_set(path, sizeof path, "%s/node/reports/5.pem", p->at.data_dir);
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(symlink("5.pem", path), 0); /* stat fails, as after a read error */
+    open_kept(p);
+    live(p, KEPT_REPORT_RETRY_MS);
+    live(p, KEPT_REPORT_RETRY_MS);
+    assert_int_equal(p->made, 1);
+    assert_true(readlink(path, target, sizeof target) > 0);
+}
+
 TEST_ON(a_read_error_that_passes_does_not_break_the_chain, struct place *p)
 {
     char digest[SHA256_TEXT_BYTES];
