@@ -152,29 +152,44 @@ static int members_alone(const struct storage_uv *storage, struct raft_configura
     return raft_configuration_add(alone, storage->identity.id, storage->identity.address, RAFT_VOTER);
 }
 
+struct state_writing { /* lives until the io is closed, which ends a write that libraft would try for ever */
+    struct closed_io c;
+    struct raft_io_snapshot_put put;
+    struct cut_watch watch;
+    int status;
+    const char *failure; /* NULL: none that the watch has seen */
+};
+
 static void on_put(struct raft_io_snapshot_put *put, int status)
 {
-    *(int *)put->data = status;
+    ((struct state_writing *)put->data)->status = status;
+}
+
+static void on_put_failed(void *ctx, const char *reason)
+{
+    struct state_writing *w = ctx;
+
+    w->failure = reason;
+    uv_stop(&w->c.loop);
 }
 
 /* Stores the snapshot as if a leader had sent it. The snapshot ends after this log, so libraft removes the log once the snapshot is on disk. */
-static int state_put(struct closed_io *c, struct raft_snapshot *snapshot)
+static int state_put(struct state_writing *w, struct raft_snapshot *snapshot)
 {
-    int status = RAFT_IOERR;
-    struct raft_io_snapshot_put put = { .data = &status };
     raft_term term;
     raft_id vote;
     raft_index start;
     struct raft_snapshot *old = NULL;
     struct raft_entry *entries = NULL;
     size_t count = 0;
-    int rv = c->io.load(&c->io, &term, &vote, &old, &start, &entries, &count); /* snapshot_put needs a loaded log */
+    int rv = w->c.io.load(&w->c.io, &term, &vote, &old, &start, &entries, &count); /* snapshot_put needs a loaded log */
     if (rv != 0)
         return rv;
     loaded_free(old, entries, count);
-    rv = c->io.snapshot_put(&c->io, 0, &put, snapshot, on_put);
-    uv_run(&c->loop, UV_RUN_DEFAULT); /* in a thread of the pool */
-    return rv != 0 ? rv : status;
+    cut_watch_init(&w->watch, &w->c.io, on_put_failed, w);
+    rv = w->c.io.snapshot_put(&w->c.io, 0, &w->put, snapshot, on_put);
+    uv_run(&w->c.loop, UV_RUN_DEFAULT); /* in a thread of the pool */
+    return rv != 0 ? rv : w->status;
 }
 
 static enum status log_replace(const struct storage_uv *storage, const struct storage_end *end,
@@ -187,17 +202,18 @@ static enum status log_replace(const struct storage_uv *storage, const struct st
                                       .configuration_index = recovery->state_index,
                                       .bufs = &frame,
                                       .n_bufs = 1 };
-    struct closed_io c;
+    struct state_writing w = { .put.data = &w, .status = RAFT_IOERR };
     int rv = members_alone(storage, &snapshot.configuration);
     enum status status =
-        frame.base != NULL && rv == 0 ? log_open(&c, storage, err) : error_set(err, STATUS_FAILED, "out of memory");
+        frame.base != NULL && rv == 0 ? log_open(&w.c, storage, err) : error_set(err, STATUS_FAILED, "out of memory");
     if (status == STATUS_OK) {
         memcpy((uint8_t *)frame.base + ENTRY_HEADER_BYTES, recovery->state, recovery->state_bytes);
         entry_seal(ENTRY_SNAPSHOT, snapshot.index, snapshot.term, frame.base, recovery->state_bytes);
-        rv = state_put(&c, &snapshot);
+        rv = state_put(&w, &snapshot);
         if (rv != 0)
-            status = error_set(err, STATUS_FAILED, "%s: %s: %s", storage->raft_dir, raft_strerror(rv), c.io.errmsg);
-        closed_io_end(&c);
+            status = error_set(err, STATUS_FAILED, "%s: %s: %s", storage->raft_dir, raft_strerror(rv),
+                               w.failure != NULL ? w.failure : w.c.io.errmsg);
+        closed_io_end(&w.c);
     }
     raft_configuration_close(&snapshot.configuration);
     raft_free(frame.base);

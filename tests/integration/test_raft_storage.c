@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -18,6 +19,7 @@
 #include "base/crc32c.h"
 #include "raft/hello.h"
 #include "raft/storage_files.h"
+#include "raft/storage_recover.h"
 #include "test_raft_dir.h"
 #include "test_raft_harness.h"
 #include "tests/test.h"
@@ -347,6 +349,26 @@ TEST(a_file_of_the_log_that_cannot_be_closed_ends_the_node)
     shell("grep -q 'closing a file of the Raft log failed' %s/stderr1 && umount %s/node/raft/open-1", cluster.dir, dir);
     cluster_start(1);
     cluster_expect_all(30);
+}
+
+/* libraft would try the write again for ever. */
+TEST(a_recovery_says_when_its_state_cannot_be_written)
+{
+    static uint32_t state[65536];
+    const struct storage_recovery recovery = { "root", "a test", .state = state, sizeof state, .state_index = 100 };
+    struct error err = ERROR_NONE;
+    struct rlimit before;
+    enum status status;
+
+    for (unsigned i = 1; i < 65536; i++)
+        state[i] = crc32c(state[i - 1], &i, sizeof i); /* that cannot be compressed */
+    assert_true(signal(SIGXFSZ, SIG_IGN) != SIG_ERR && getrlimit(RLIMIT_FSIZE, &before) == 0);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){ 65536, before.rlim_max }), 0);
+    status = storage_uv_recover(cluster.nodes[1].dir, &recovery, &err);
+    assert_true(setrlimit(RLIMIT_FSIZE, &before) == 0 && signal(SIGXFSZ, SIG_DFL) != SIG_ERR);
+    assert_int_equal(status, STATUS_FAILED);
+    assert_says(err.text, "writing a snapshot failed");
+    assert_int_equal(storage_uv_recover(cluster.nodes[1].dir, &recovery, &err), STATUS_OK);
 }
 
 TEST(a_snapshot_that_cannot_be_written_ends_the_node)
