@@ -75,7 +75,7 @@ static int load(struct node_config *config, const char *path)
 /* Root could write into the data_dir of another account, and that account's coordd would then not start. Before data_dir exists, its parent tells the account. */
 static bool refuses_root(const char *data_dir, const char *verb)
 {
-    char copy[PATH_MAX];
+    char copy[PATH_MAX], name[64], become[100];
     const char *path = data_dir;
     const struct passwd *owner;
     struct stat st;
@@ -83,13 +83,21 @@ static bool refuses_root(const char *data_dir, const char *verb)
     text_set(copy, sizeof copy, "%s", data_dir);
     if (access(data_dir, F_OK) != 0)
         path = dirname(copy);
-    if (geteuid() != 0 || stat(path, &st) != 0 || st.st_uid == 0 || (owner = getpwuid(st.st_uid)) == NULL)
+    if (geteuid() != 0 || stat(path, &st) != 0 || st.st_uid == 0)
         return false;
+    owner = getpwuid(st.st_uid); /* NULL: as on a container's volume, or in a rescue system */
+    if (owner != NULL) {
+        text_set(name, sizeof name, "%s", owner->pw_name);
+        text_set(become, sizeof become, "runuser -u %s", name);
+    } else {
+        text_set(name, sizeof name, "user %u", st.st_uid);
+        text_set(become, sizeof become, "setpriv --reuid=%u --regid=%u --clear-groups", st.st_uid, st.st_gid);
+    }
     (void)fprintf(
         stderr,
         "coordd %s: %s belongs to %s, who could not read the files that root writes there; nothing was changed\n"
-        "  way out: runuser -u %s -- coordd %s, with the same options\n",
-        verb, path, owner->pw_name, owner->pw_name, verb);
+        "  way out: %s -- coordd %s, with the same options\n",
+        verb, path, name, become, verb);
     return true;
 }
 

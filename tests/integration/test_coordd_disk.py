@@ -155,6 +155,8 @@ cluster:
         done = self.coordd("recover")
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertIn("runuser -u nobody -- coordd recover", done.stderr)
+        os.chown(self.data, 54321, 54322)  # of no account
+        self.assertIn("setpriv --reuid=54321 --regid=54322 --clear-groups -- coordd recover", self.coordd("recover").stderr)
 
     def recover(self, *options):
         cluster = self.coordd("recover").stdout.split(" of cluster ")[1][:16]
