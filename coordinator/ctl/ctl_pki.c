@@ -5,6 +5,7 @@
 #include "base/field.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "io/disk_file.h"
 #include "io/pki.h"
 #include "io/tls_identity.h"
 
@@ -111,6 +112,16 @@ static int say_made(const struct ctl *ctl, const char *certificate, const char *
     return CTL_OK;
 }
 
+/* The names of new files and of their directory must outlast a power cut, too. A parent that may not be read cannot be synced. */
+static enum status sync_with_parent(const char *directory, struct error *err)
+{
+    char parent[PATH_MAX_BYTES];
+
+    if (disk_sync_directory(directory, err) != STATUS_OK || path_of(parent, directory, "..", err) != STATUS_OK)
+        return err->status;
+    return access(parent, R_OK) == 0 ? disk_sync_directory(parent, err) : STATUS_OK;
+}
+
 /* ---- init ---- */
 
 int ctl_pki_init(const struct ctl *ctl)
@@ -129,7 +140,8 @@ int ctl_pki_init(const struct ctl *ctl)
         return ctl_fail(ctl, STATUS_FAILED, NULL, "%s: %s", directory, strerror(errno));
     if (path_of(certificate, directory, "authority.crt", &err) != STATUS_OK ||
         path_of(key, directory, "authority.key", &err) != STATUS_OK ||
-        pki_make_authority(&request, certificate, key, &err) != STATUS_OK)
+        pki_make_authority(&request, certificate, key, &err) != STATUS_OK ||
+        sync_with_parent(directory, &err) != STATUS_OK)
         return ctl_fail(ctl, err.status, NULL, "%s", err.text);
     return say_made(
         ctl, certificate, key,
@@ -151,7 +163,8 @@ static enum status copy_authority(const char *from, const char *to, struct error
         status = error_set(err, STATUS_FAILED, "%s: %s", from, strerror(errno));
     else if (length == sizeof bytes)
         status = error_set(err, STATUS_INVALID, "%s: longer than %d bytes", from, AUTHORITY_MAX_BYTES - 1);
-    else if ((out = fopen(to, "wxe")) == NULL || fwrite(bytes, 1, length, out) != length)
+    else if ((out = fopen(to, "wxe")) == NULL || fwrite(bytes, 1, length, out) != length || fflush(out) != 0 ||
+             fsync(fileno(out)) != 0)
         status = error_set(err, STATUS_FAILED, "%s: %s", to, strerror(errno));
     if (in != NULL)
         (void)fclose(in);
@@ -192,7 +205,8 @@ static enum status issue_into(const struct places *p, const struct pki_request *
                          strerror(errno));
     }
     if (pki_issue(p->authority, p->authority_key, request, p->certificate, p->key, err) == STATUS_OK) {
-        if (copy_authority(p->authority, p->authority_copy, err) == STATUS_OK)
+        if (copy_authority(p->authority, p->authority_copy, err) == STATUS_OK &&
+            sync_with_parent(p->directory, err) == STATUS_OK)
             return STATUS_OK;
         (void)unlink(p->authority_copy);
         (void)unlink(p->certificate);
