@@ -147,7 +147,8 @@ configure() {
     timescale=$(preloaded timescaledb)
     at_standby "SELECT format('%s = %L', name, setting) FROM pg_settings WHERE name IN ('max_connections', 'max_worker_processes', 'max_wal_senders',
         'max_prepared_transactions', 'max_locks_per_transaction', 'max_replication_slots', 'max_active_replication_origins', 'min_wal_size', 'max_wal_size', 'track_commit_timestamp',
-        'TimeZone', 'DateStyle', 'IntervalStyle', 'default_text_search_config', 'lc_monetary', 'lc_numeric', 'lc_time', 'standard_conforming_strings', 'bytea_output')" >"$copy/postgresql.conf"
+        'TimeZone', 'DateStyle', 'IntervalStyle', 'default_text_search_config', 'lc_monetary', 'lc_numeric', 'lc_time', 'standard_conforming_strings', 'bytea_output',
+        'dynamic_library_path')" >"$copy/postgresql.conf"
     cat >>"$copy/postgresql.conf" <<END
 cluster_name = 'drill'
 listen_addresses = '127.0.0.1'
@@ -204,7 +205,7 @@ open_for_pods() {
     cat >"$run/pods.yaml" <<END
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata: { name: coord-clone }
+metadata: { name: coord-clone, annotations: { clone: "$(openssl rand -hex 8)" } }
 spec:
   podSelector: {}
   policyTypes: [ Ingress, Egress ]
@@ -240,6 +241,9 @@ admit_pods() {
     found=$(leak_in_manifests)
     [ -n "$found" ] || found=$(kube get networkpolicies -o "jsonpath={range .items[*]}$traits{end}" | sed '\,^NetworkPolicy/coord-clone|,d' | leak)
     [ -z "$found" ] || fail "$found: a drill must do without"
+    # Applying an unchanged Job does nothing, so an old one that is complete would pass this drill.
+    found=$(kube get networkpolicy/coord-clone --ignore-not-found -o 'jsonpath={.metadata.annotations.clone}')
+    [ -z "$found" ] || grep -qF "$found" "$run/pods.yaml" || fail "$space holds what an earlier drill has left: empty it, with networkpolicy/coord-clone last"
     kube apply --server-side --force-conflicts "--filename=$run/pods.yaml"
 }
 
@@ -272,6 +276,7 @@ promote() {
     hidden+=$'\n'$copy/pg_tblspc # a CREATE TABLESPACE in the copy's WAL would link it to the standby's own files
     own_network "$bin/pg_ctl" start -w -t 86400 -D "$copy" -l "$log" -o '-c lease_guard.drill=on' >/dev/null 9<&- ||
         fail "the copy does not start: $(grep -m1 'FATAL\|PANIC' "$log" || tail -1 "$log")"
+    rm "$copy/postmaster.opts" # pg_ctl restart would pass that setting on to a server outside the namespaces
     said=$("$bin/pg_ctl" promote -W -D "$copy" 2>&1) || ! "$bin/pg_ctl" status -D "$copy" >/dev/null || fail "the copy cannot be promoted: $said"
     SECONDS=0
     until "$bin/pg_isready" -q -h "$run" -p 5432 -U "$account" -d postgres; do
@@ -308,7 +313,7 @@ fi
 [[ $home = /* ]] && [ -d "${home%/*}" ] || fail "there is no directory ${home%/*}"
 [ "$order" != run ] || run_inside "${@:3}"
 [ "$order" != watch ] || { watch_room; exit; }
-[ "$order" = make ] || [ -d "$home" ] || { echo "nothing is left of it"; exit; }
+[ "$order" = make ] || [ -d "$home" ] || [ -n "$(processes)" ] || { sync "${home%/*}/"; echo "nothing is left of it"; exit; }
 [ "$order" != make ] || { [ ! -L "$home" ] && ! mountpoint -q "$home"; } || fail "$home is a link or a mount point, and a drill removes it: name a directory below it"
 mkdir -p "$home"
 home=$(realpath "$home") copy=$home/data run=$home/run log=$home/log mark=$home/data/coord.clone
@@ -330,6 +335,7 @@ drop)
     early=$(grep -sxF "$given_up" "$log") || true
     drop
     rmdir "$home"
+    sync "${home%/*}/"
     left=$(ls -d "$home" 2>/dev/null || true; processes)
     [ -z "$left" ] || fail "this is left: $left"
     echo "nothing is left of it${early:+; $early}"

@@ -171,6 +171,24 @@ class CloneTest(unittest.TestCase):
             cursor.execute("CREATE TEMP TABLE devices (line text); COPY devices FROM PROGRAM 'tail -n +3 /proc/net/dev'; SELECT line FROM devices")
             self.assertEqual([line.split(":")[0].strip() for line, in cursor.fetchall()], ["lo"])
 
+    def test_a_restart_by_hand_does_not_open_it_in_the_hosts_network(self):
+        self.clone("make")
+        done = run_as_account(f"{BIN}/pg_ctl", "restart", "-D", f"{self.home}/data", "-l", f"{self.home}/log", check=False)
+        self.assertNotEqual(done.returncode, 0, done.stdout)
+
+    def test_its_programs_are_ended_though_somebody_has_removed_its_directory(self):
+        self.clone("make")
+        pid = run_as_account(*self.command("run"), "sh", "-c", "cd /; sleep 600 >/dev/null 2>&1 & echo $!").stdout.strip()
+        shutil.rmtree(self.home)
+        self.clone("drop")
+        wait_until(lambda: self.target(f"/proc/{pid}/cwd") == "", "the program has ended")
+
+    def test_it_looks_for_libraries_where_the_standby_does(self):
+        self.standby.configure({"dynamic_library_path": "'/opt/lib:$libdir'"})
+        self.standby.restart()
+        self.clone("make")
+        self.assertEqual(self.ask("SHOW dynamic_library_path"), [("/opt/lib:$libdir",)])
+
     def test_it_reaches_no_socket_of_the_standby(self):
         apart = os.path.join(self.standby.directory, "sockets")
         run_as_account("mkdir", apart)

@@ -191,9 +191,9 @@ class Kubernetes(unittest.TestCase):
         self.cluster.deny("watch", "deployments")
         self.assertIn("account may not watch deployment/worker: ", self.do(**step)[1])
 
-    def in_drill(self, manifest: str, **variables: str) -> tuple[bool, str]:
+    def in_drill(self, manifest: str, clone: str = "first", **variables: str) -> tuple[bool, str]:
         (self.host / "run").mkdir(exist_ok=True)
-        (self.host / "run/pods.yaml").write_text(POLICY.format("coord-clone"), encoding="utf-8")
+        (self.host / "run/pods.yaml").write_text(POLICY.format(f"coord-clone, annotations: {{ clone: {clone} }}"), encoding="utf-8")
         (self.host / "manifests/drill.yaml").write_text(manifest, encoding="utf-8")
         with mock.patch.dict(os.environ, DRILL_DIR=str(self.host), **variables):
             return self.do(namespace="drill-app", apply="drill.yaml")
@@ -206,6 +206,7 @@ class Kubernetes(unittest.TestCase):
                               env={**os.environ, "HOME": str(self.host), "KUBECONFIG": str(self.host / "config"), "COORD_PODS_END_S": "0"}).stderr
         self.assertIn("1 left in drill-app, first pod/stray", said)
         self.assertIsNotNone(self.cluster.get(*policy))
+        self.assertIn("what an earlier drill has left", self.in_drill(POD, clone="second")[1])
         self.assertEqual(self.in_drill(POD, DRILL_TEARDOWN="1"), (True, "its objects are deleted, and drill-app has no pods"))
         self.assertEqual([self.cluster.get(*policy), self.cluster.get("drill-app", "pods", "stray")], [None, None])
 
