@@ -97,6 +97,9 @@ static void on_ended(void *ctx, const struct child_result *result, const struct 
             o->proven = true;
             cancel(o->a);
         }
+    } else if (objection != NULL && o->a->step == STEP_WATCHDOG && step_left_ms(o->a) > o->a->deadline_ms / 2) {
+        ask(d, PHASE_CHECK); /* it has no second attempt, and the objection may pass, as an election does */
+        return;
     } else if (objection != NULL) {
         step_failed(o->a, "%s", objection);
     } else if (!o->cancelled) {

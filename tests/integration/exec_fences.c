@@ -51,9 +51,8 @@ void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
     allowed_here.program_count = sizeof listed / sizeof listed[0];
     switches_off("good");
     assert_detail(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "the machine of site-a is off, says good, after ");
-    leaderless = true;
+    leaderless_asks = 1;
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "no leader is known");
-    leaderless = false;
     stalled_us = 61 * INT64_C(1000000);
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "this node has stalled");
     stalled_us = 0;
@@ -108,9 +107,10 @@ void only_the_holders_own_machine_is_a_proof(void **state)
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "naming points at another machine");
     text(site->watchdog_program, NAME_MAX_BYTES, "stays-on");
     assert_detail(must_succeed(node_a, STEP_WATCHDOG, SITE_A), "stays-on will reset the machine of site-a");
-    leaderless = true;
+    leaderless_asks = UINT_MAX;
     must_fail(node_a, STEP_WATCHDOG, SITE_A, "no leader is known");
-    leaderless = false;
+    leaderless_asks = 2;
+    (void)must_succeed(node_a, STEP_WATCHDOG, SITE_A);
     *lease = before;
 }
 

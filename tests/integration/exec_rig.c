@@ -315,13 +315,16 @@ static void wake(void *ctx)
     (void)ctx; /* turn() follows anyway */
 }
 
-bool leaderless;
+unsigned leaderless_asks;
 
 static const char *objects_to_switch_off(void *ctx, const struct attempt *a)
 {
     (void)ctx;
     (void)a;
-    return leaderless ? "no leader is known" : NULL;
+    if (leaderless_asks == 0)
+        return NULL;
+    leaderless_asks--;
+    return "no leader is known";
 }
 
 static bool has_just_woken(void *ctx)

@@ -30,7 +30,7 @@ extern struct command_step_result last; /* what was submitted */
 extern bool submitted;
 extern const char *const *trial_argv; /* stands in for the trial of a rejoin; NULL: none is made */
 extern int64_t stalled_us;            /* each attempt seems to have begun so long ago */
-extern bool leaderless;               /* no node knows a leader */
+extern unsigned leaderless_asks;      /* so many times a node that asks knows no leader */
 
 /* For cmocka_run_group_tests. */
 int exec_rig_open(void **state);
