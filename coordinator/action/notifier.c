@@ -80,8 +80,11 @@ static void write_message(const struct notifier *n, const struct line *line, int
     text_set(out->service, sizeof out->service, "%s", svc->config.name);
     text_set(out->incident, sizeof out->incident, "Service disruption: %s", svc->config.name);
     text_set(out->subject, sizeof out->subject, "Service %s: %s", over ? "restored" : "disruption", svc->config.name);
-    text_set(out->id, sizeof out->id, "%" PRId64 ".%" PRIu32 "%s.%s.%s", svc->outage.began_ms, line->news.told.count,
-             over ? ".resolved" : "", config->receiver.to, svc->config.name);
+    /* The receiver may have taken an earlier try, and would drop one under the same id that asks for a person. */
+    text_set(out->id, sizeof out->id, "%" PRId64 ".%" PRIu32, svc->outage.began_ms, line->news.told.count);
+    if (!over && text[0] == '\0' && line->news.told.question != 0)
+        text_add(out->id, sizeof out->id, ".%" PRIx64, line->news.told.question);
+    text_add(out->id, sizeof out->id, "%s.%s.%s", over ? ".resolved" : "", config->receiver.to, svc->config.name);
 }
 
 static void record(const struct line *line)

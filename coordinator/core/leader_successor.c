@@ -80,6 +80,16 @@ static bool message_is_due(const struct leader *l, const struct state *s)
     return false;
 }
 
+/* The lead may have come from a node that cannot send, and must not go back there between the messages of one outage. */
+static bool has_more_to_tell(const struct leader *l, const struct state *s)
+{
+    for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++)
+        for (unsigned i = 0; i < svc->config.notify_count; i++)
+            if (svc->outage.lasts || outage_due(svc, i, l->stamp_us / 1000) != NOTICE_NONE)
+                return true;
+    return false;
+}
+
 /* Somebody may be waiting for the end of a count that a successor would begin anew: that of an overdue lease, or of an operation. */
 static bool counts_down(const struct leader *l, const struct state *s)
 {
@@ -166,7 +176,7 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
         return reaches_the_holder(l, s);
     if (message_is_due(l, s))
         return l->mute ? best_successor(l, s, l->links_cut, true) : 0;
-    if (slot < 0 || s->members[self].witness || l->counted_us < l->stays_until_us)
+    if (slot < 0 || s->members[self].witness || l->counted_us < l->stays_until_us || has_more_to_tell(l, s))
         return 0;
     return s->members[slot].witness || state_site_is_primary(s, s->members[self].site) ? best : 0;
 }

@@ -244,7 +244,7 @@ uint64_t outage_question(const struct service *svc)
 
     for (unsigned i = 0; op->state == OPERATION_PROMOTED && i < op->run_count; i++)
         if (run_held(&op->runs[i]) && operation_only_follows(op) && plan_run_has_turn(svc, op, &op->runs[i]))
-            return first + 2 + i;
+            return first + 2 + i + ((uint64_t)op->runs[i].attempt << 48); /* it may be held again after each one */
     for (unsigned i = 0; op->state == OPERATION_RUNNING && i < op->run_count; i++)
         if (op->runs[i].step == STEP_SWITCH_OFF && !run_ended(&op->runs[i]) &&
             run_tries(&op->runs[i]) > TAKEOVER_ATTEMPTS)

@@ -174,6 +174,22 @@ TEST(a_receiver_does_not_inherit_the_failures_of_the_one_that_had_its_place)
     }
 }
 
+/* The receiver may have taken a try without the question, and would drop another under the same id. */
+TEST(a_question_for_a_person_is_part_of_the_id)
+{
+    char url[60];
+
+    text_set(url, sizeof url, "http://127.0.0.1:%u/ a-key-for-the-signature", (unsigned)chat.port);
+    assert_int_equal(setenv("CHAT", url, 1), 0);
+    add_lost_service("chat");
+    applied.services[0].config.notify[0].receiver.kind = RECEIVER_WEBHOOK;
+    applied.services[0].operation = (struct operation){ .id = 1, .state = OPERATION_PROPOSED };
+    while (strchr(chat.received, '}') == NULL)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    text_set(url, sizeof url, "\"0.1.%x.chat.", RUNS_MAX + 2);
+    assert_says(chat.received, url);
+}
+
 TEST(the_first_failure_of_each_outage_raises_an_alarm)
 {
     add_lost_service("pager");

@@ -581,6 +581,21 @@ static node_id successor_in_an_outage(struct core *k, node_id self, bool mute)
     return leader_transfer_to(&leader, &k->state);
 }
 
+TEST_ON(the_lead_does_not_go_back_to_the_witness_between_the_messages_of_an_outage, struct core *k)
+{
+    struct outage *outage = &core_app(k)->outage;
+
+    core_app(k)->config.notify[core_app(k)->config.notify_count++] = (struct notify_config){ .receiver.to = "pager" };
+    lose_a(k);
+    outage->told[0] = (struct told){ .outage = outage->id, .notice = NOTICE_BEGAN };
+    assert_int_equal(successor_in_an_outage(k, NODE_B, false), 0);
+    outage->lasts = false;
+    outage->ended_ms = k->now_ms;
+    assert_int_equal(successor_in_an_outage(k, NODE_B, false), 0);
+    outage->told[0].notice = NOTICE_RESOLVED;
+    assert_int_equal(successor_in_an_outage(k, NODE_B, false), NODE_C);
+}
+
 TEST_ON(a_leader_that_cannot_tell_of_an_outage_hands_over_unless_a_failover_goes_on_by_itself, struct core *k)
 {
     core_app(k)->config.notify[core_app(k)->config.notify_count++] = (struct notify_config){ .receiver.to = "pager" };

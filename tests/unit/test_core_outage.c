@@ -208,6 +208,18 @@ TEST_ON(a_switchover_whose_dns_nobody_approves_is_an_outage, struct core *k)
     assert_due(k, CHAT, NOTICE_BEGAN);
 }
 
+TEST_ON(a_step_that_waits_for_a_person_again_is_told_again, struct core *k)
+{
+    struct takeover_step *dns = &core_app(k)->config.takeover[0];
+
+    dns->approve = dns->points_dns = true;
+    switch_the_database_over(k);
+    assert_accepted(core_pass_in_log(k, 2 * MINUTE_MS), k);
+    tell(k, CHAT, NOTICE_BEGAN, "");
+    core_operation(k)->runs[core_run(k, STEP_DNS, B)].attempt++; /* it was approved, has failed, and is held */
+    assert_due(k, CHAT, NOTICE_UPDATE);
+}
+
 TEST_ON(so_is_one_whose_dns_comes_after_a_step_that_nobody_approves, struct core *k)
 {
     struct takeover_step *steps = core_app(k)->config.takeover;
