@@ -219,7 +219,11 @@ end_orphans() {
 
 last_start() { stat -c %y "$1/postmaster.opts" 2>/dev/null || true; } # a single-user server does not write that file
 
+# coordd looks for the file before it starts this script, but a run can wait for hours at a new primary that hangs. So each stop or change asks again.
+spare_broken_glass() { [ ! -e "$data/lease_guard.break_glass" ] || fail "lease_guard.break_glass is in $data, so this server may be serving clients"; }
+
 stop_server() {
+    spare_broken_glass
     if "$bin/pg_ctl" status -D "$data" >/dev/null; then
         kill -CONT "$(head -1 "$data/postmaster.pid")" # a postmaster that stands still would not hear the order to stop
         "$bin/pg_ctl" stop -w -t 60 -m immediate -D "$data" >/dev/null
@@ -348,6 +352,7 @@ changes() {
 
 # In the state "shut down" everything is written. The postmaster may still wait for an archive or another receiver, possibly for ever, so it gets only 20 s.
 was_ended_in_order() {
+    spare_broken_glass
     [ "$(control "$data" 'Database cluster state')" = 'shut down' ] || return 1
     "$bin/pg_ctl" status -D "$data" >/dev/null || return 0
     "$bin/pg_ctl" stop -w -t 20 -m fast -D "$data" >/dev/null 2>&1 || "$bin/pg_ctl" stop -w -t 60 -m immediate -D "$data" >/dev/null 2>&1 || true
@@ -621,6 +626,7 @@ check_limits() {
 
 follow_primary() { # in DIRECTORY
     local name conninfo=${primary//\\/\\\\}
+    spare_broken_glass
     if [ "$1" != "$data" ]; then
         [ ! -d "$own_files" ] || find "$1/" -maxdepth 1 -type f -name '*.conf' -delete # include_if_exists would find those that only the other site has
         for name in "$own_files"/{*,.[!.]*}; do
@@ -665,6 +671,7 @@ only_links_are_in_the_way() { # PLAN
 # From now on nobody can start a server in DATA_DIR; a server that was started a moment ago goes on running.
 # A new copy takes hours. A server that has run and ended in that time may hold writes that are not saved.
 move_aside() {
+    spare_broken_glass
     mv -T --backup=numbered "$data" "$written" # an earlier rejoin that a person completed has left its directory there
     [[ -e $written/postmaster.pid || $(last_start "$written") != "$stopped_start" ]] || return 0
     mv -T "$written" "$data"
@@ -795,6 +802,7 @@ spare_held_replay() {
 # A standby that has received more than the new primary can never follow it. A dry run of pg_rewind tells that case from other reasons for standing still.
 has_parted() {
     local plan
+    spare_broken_glass
     "$bin/pg_ctl" stop -w -t 60 -m fast -D "$data" >/dev/null || fail "the standby does not stop"
     ! plan=$(rewind "$data" --dry-run 2>&1) || { ! grep -q 'no rewind required' <<<"$plan"; return; }
     ! grep -q 'could not find previous WAL record' <<<"$plan" || fail "its WAL is not the primary's, as after a restore there: make a new copy"
@@ -807,6 +815,7 @@ has_parted() {
 
 # lease_guard keeps a seal only at a server that is out of recovery, so stop_server writes it. If the run fails before that, the server is a standby again.
 treat_as_old_primary() {
+    spare_broken_glass
     parted=1
     trap '[ ! -d "$data" ] || [ -e "$data/standby.signal" ] || touch "$data/standby.signal"' EXIT
     rm "$data/standby.signal"

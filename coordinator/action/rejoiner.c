@@ -51,6 +51,7 @@ struct rejoiner *rejoiner_create(const struct rejoiner_config *config)
 
     ASSERT(r != NULL);
     r->config = *config;
+    r->config.child.spares_daemons = true; /* a cancel must not end the standby that the program has started */
     r->trial_primary = SITE_NONE;
     text_set(r->program, sizeof r->program, "%.*s%s", end != NULL ? (int)(end + 1 - beside) : 0, beside, PROGRAM);
     return r;

@@ -89,6 +89,13 @@ class FilesTest(Pair):
         self.assertIn("it streams", self.rejoin().stdout)
         self.assertEqual(self.old.sql("SHOW wal_retrieve_retry_interval"), before)
 
+    def test_glass_that_is_broken_while_it_waits_for_the_new_primary_ends_it(self):
+        self.part()
+        self.old.start()
+        done = self.rejoin(psql=f'[[ $* != *pg_control_checkpoint* ]] || touch {self.old.data}/lease_guard.break_glass; exec {BIN}/psql "$@"')
+        self.assertIn("lease_guard.break_glass is in", done.stdout)
+        self.assertEqual(self.old.sql("SELECT count(*) FROM orders WHERE id > 2000"), [(2,)])
+
     def test_pg_rewind_may_be_idle_for_longer_than_a_client(self):
         self.part()
         self.new.sql("ALTER SYSTEM SET idle_session_timeout = '1h'")
