@@ -49,6 +49,7 @@ enum status saved_settings_read(const char *path, struct saved_settings *saved, 
     reader_string(&r, saved->primary, sizeof saved->primary);
     sum = crc32c(0, buffer, r.used);
     if (magic != SAVED_MAGIC || reader_u32(&r) != sum || !reader_done(&r))
-        return error_set(err, STATUS_CORRUPT, "%s is damaged: set primary_conninfo by hand", path);
+        return error_set(err, STATUS_CORRUPT, "%s is damaged: set primary_conninfo by hand, and remove that file",
+                         path);
     return STATUS_OK;
 }
