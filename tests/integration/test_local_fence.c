@@ -410,44 +410,22 @@ static pid_t a_backend_of(PGconn *conn)
     return pid;
 }
 
-/* The order was given for orphans, and somebody has started the server since. */
-TEST(a_server_that_was_not_seen_is_not_killed)
-{
-    instance_id instance = guard_status().instance;
-    struct data_dir_state directory;
-    struct error err = ERROR_NONE;
-
-    assert_int_equal(
-        data_dir_do(guarded.data_dir, &(struct data_dir_order){ .action = DATA_DIR_KILL }, &directory, &err),
-        STATUS_OK);
-    assert_int_equal(guard_status().instance, instance);
-}
-
-TEST(an_order_to_stop_spares_another_postmaster)
-{
-    instance_id instance = guard_status().instance;
-    struct data_dir_state directory;
-    struct error err = ERROR_NONE;
-
-    assert_int_equal(
-        data_dir_do(guarded.data_dir, &(struct data_dir_order){ DATA_DIR_STOP, .pid = getpid() }, &directory, &err),
-        STATUS_OK);
-    assert_int_equal(guard_status().instance, instance);
-}
-
-/* The order has waited on a disk, and the server may have a new lease by now. */
-TEST(a_withdrawn_order_ends_no_server)
+/* The order was given for orphans or an earlier postmaster. Or it has waited on a disk, and the server may have a new lease by now. */
+TEST(an_outdated_order_ends_no_server)
 {
     static const atomic_bool withdrawn = true;
-    static const enum data_dir_action actions[] = { DATA_DIR_END, DATA_DIR_STOP };
+    const struct data_dir_order orders[] = { { .action = DATA_DIR_KILL },
+                                             { DATA_DIR_STOP, .pid = getpid() },
+                                             { DATA_DIR_STOP, .withdrawn = &withdrawn },
+                                             { DATA_DIR_END, .timeout_ms = 10000, .withdrawn = &withdrawn } };
     instance_id instance = guard_status().instance;
 
-    for (unsigned i = 0; i < 2; i++) {
-        const struct data_dir_order order = { actions[i], .timeout_ms = 10000, .withdrawn = &withdrawn };
+    for (const struct data_dir_order *order = orders; order < orders + 4; order++) {
         struct data_dir_state directory;
         struct error err = ERROR_NONE;
 
-        assert_int_equal(data_dir_do(guarded.data_dir, &order, &directory, &err), STATUS_CANCELED);
+        assert_int_equal(data_dir_do(guarded.data_dir, order, &directory, &err),
+                         order->withdrawn != NULL ? STATUS_CANCELED : STATUS_OK);
     }
     assert_int_equal(guard_status().instance, instance);
 }

@@ -5,60 +5,19 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/text.h"
 #include "io/clock.h"
 #include "postgres/checkpoint.h"
 #include "postgres/position.h"
 #include "postgres/promote.h"
 #include "postgres/sever.h"
 #include "postgres/standby_names.h"
-#include "tests/integration/pg_fixture.h"
+#include "tests/integration/session_rig.h"
 #include "tests/test.h"
-
-#define PATIENCE_MS 20000
 
 static struct pg_server primary;
 static struct pg_server standby;
 static struct pg_server unsevered; /* a second standby, promoted without having been severed */
 static char saved_path[160];
-
-static struct {
-    bool ended;
-    struct error err;
-    struct session_result result;
-} outcome; /* of the operation under way */
-
-static void on_done(void *ctx, const struct session_result *result, const struct error *err)
-{
-    (void)ctx;
-    assert_false(outcome.ended);
-    assert_true((result == NULL) == (err != NULL));
-    outcome.ended = true;
-    outcome.err = err != NULL ? *err : ERROR_NONE;
-    if (result != NULL)
-        outcome.result = *result;
-}
-
-static struct session_request with(const char *conninfo)
-{
-    outcome.ended = false;
-    return (struct session_request){ .loop = &loop, .conninfo = conninfo, .timeout_ms = PATIENCE_MS, .done = on_done };
-}
-
-static struct session_request at(const struct pg_server *s)
-{
-    return with(s->socket_conninfo);
-}
-
-static struct session_result ends(const struct session *begun, enum status expected)
-{
-    assert_non_null(begun);
-    assert_false(outcome.ended);
-    loop_until(&loop, &outcome.ended);
-    if (outcome.err.status != expected)
-        fail_msg("expected %s, got %s: %s", status_word(expected), status_word(outcome.err.status), outcome.err.text);
-    return outcome.result;
-}
 
 static const struct sever_file saved_file = { saved_path, "site-a" };
 
@@ -153,45 +112,6 @@ TEST(a_sever_that_broke_off_before_its_reload_is_reversed)
     unsever(&standby);
     assert_string_equal(pg_server_sql(&standby, written), "f");
     pg_server_await(&standby, "SELECT status FROM pg_stat_wal_receiver", "streaming");
-}
-
-TEST(a_standby_is_not_led_back_to_an_earlier_primary)
-{
-    static struct pg_server third;
-
-    pg_server_create_standby(&third, "third", &primary);
-    (void)sever(&third, "", STATUS_OK);
-    (void)ends(unsever_begin(at(&third), (struct sever_file){ saved_path, "site-b" }), STATUS_OK);
-    pg_server_await(&third, "SHOW wal_retrieve_retry_interval", "5s");
-    assert_string_equal(pg_server_sql(&third, "SHOW primary_conninfo"), "");
-    assert_int_not_equal(access(saved_path, F_OK), 0);
-    pg_server_signal_wait(&third, SIGINT);
-}
-
-TEST(settings_from_a_persons_file_come_from_there_again_also_after_ignored_reloads)
-{
-    static const char own[] = "SELECT count(*) FROM pg_settings WHERE sourcefile LIKE '%/postgresql.conf' AND "
-                              "name IN ('primary_conninfo', 'wal_retrieve_retry_interval')";
-    static struct pg_server kept;
-    char lines[1000];
-
-    pg_server_create_standby(&kept, "kept", &primary);
-    text_set(lines, sizeof lines,
-             "wal_retrieve_retry_interval = 3s\nprimary_conninfo = %s\ninclude_if_exists = '%s.conf'\n",
-             pg_server_sql(&kept, "SELECT quote_literal(current_setting('primary_conninfo'))"), saved_path);
-    pg_server_configure(&kept, lines);
-    (void)pg_server_sql(&kept, "ALTER SYSTEM RESET primary_conninfo");
-    (void)pg_server_sql(&kept, "SELECT pg_reload_conf()");
-    pg_server_await(&kept, own, "2");
-    (void)sever(&kept, "", STATUS_OK);
-    text_set(lines, sizeof lines, "%s.conf", saved_path);
-    write_text(lines, "this is no setting\n");
-    unsever(&kept);
-    (void)sever(&kept, "", STATUS_OK); /* it finds the empty value still in force */
-    assert_int_equal(unlink(lines), 0);
-    unsever(&kept);
-    pg_server_await(&kept, own, "2");
-    pg_server_signal_wait(&kept, SIGINT);
 }
 
 static void pause_replay(const struct pg_server *s)
