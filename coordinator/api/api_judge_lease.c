@@ -14,6 +14,12 @@
 #define REFUSED_MS_MIN 3000 /* a lease that was just granted opens its guard a moment later */
 #define COMPARE_SERVERS "compare all servers, as \"If the recovered log lacks a move\" in docs/members.md says"
 
+/* Then no pause must be advised: it opens the server at the primary's site, whatever that holds. */
+static bool is_another_copy(enum obstacle obstacle)
+{
+    return obstacle == OBSTACLE_LACKS || obstacle == OBSTACLE_DATABASE;
+}
+
 /* A removal or a recovery may have left the site without a member, and no coordd there could get the lease. */
 void api_way_to_lease(const struct state *s, site_id site, struct api_judgement *out)
 {
@@ -87,12 +93,11 @@ bool api_judge_server(const struct state *s, const struct service *svc, struct a
                     ? "do that; or, to accept a loss: "
                     : "",
                 svc->config.name);
-    if (obstacle == OBSTACLE_LACKS || obstacle == OBSTACLE_DATABASE)
-        text_add(out->way_out, sizeof out->way_out,
-                 "; or, to keep the server that runs there (if it archives WAL, first read docs/runbook.md): "
-                 "coordctl pause %s, wait until its lease is live, coordctl "
-                 "resume %s",
-                 svc->config.name, svc->config.name);
+    if (is_another_copy(obstacle))
+        text_add(
+            out->way_out, sizeof out->way_out,
+            "; or, to give up what the server there lacks, follow \"Going on with an older copy\" in docs/runbook.md. "
+            "Do not pause before: that accepts it");
     return true;
 }
 
@@ -265,8 +270,11 @@ void api_judge_in_recovery(const struct state *s, const struct service *svc, str
 
     api_say(out, API_CRITICAL, "primary %s is still a standby and its lease is %s: nothing is written anywhere",
             primary, lease_state_word(svc->lease.state));
-    api_way_out(out, "SELECT pg_promote() at %s (its guard opens only under a lease), or coordctl promote SITE -s %s",
-                primary, svc->config.name);
+    api_way_out(out, "SELECT pg_promote() at %s (%s), or coordctl promote SITE -s %s", primary,
+                service_enforced(svc)
+                    ? "its guard opens only under a lease"
+                    : "only if it has all the writes: no lease is enforced, so it takes new ones at once",
+                svc->config.name);
     for (const struct site_config *at = svc->config.sites; at < svc->config.sites + svc->config.site_count; at++)
         if (rival_may_be_newer(s, svc, at->site))
             api_way_out(out,
@@ -317,14 +325,18 @@ static void judge_stand_in(const struct state *s, const struct service *svc, sit
             "%s %s writes without a lease, but the cluster's primary is %s, which gets no lease until you choose "
             "between them",
             rival, rival_is_open(s, svc, site) ? "takes" : "may have taken", primary);
-    api_way_out(out,
-                "to keep %s: %sfollow \"Breaking the glass\" in docs/lease_guard.md; to give its writes up: stop its "
-                "PostgreSQL, remove its lease_guard.break_glass, coordctl pause %s; then status says when to resume",
-                rival,
+    api_way_out(out, "to keep %s: %sfollow \"Breaking the glass\" in docs/lease_guard.md; ", rival,
                 service_site_heard(s, svc, site) ? ""
                 : state_site_node(s, site) != 0  ? "start its coordd, and "
-                                                 : "coordctl members add a node there, and ",
-                name);
+                                                 : "coordctl members add a node there, and ");
+    if (is_another_copy(service_own_opinion(s, svc, svc->primary)->obstacle))
+        text_add(out->way_out, sizeof out->way_out, "do not give it up: %s has an older copy or another database",
+                 primary);
+    else
+        text_add(out->way_out, sizeof out->way_out,
+                 "to give its writes up: stop its PostgreSQL, remove its lease_guard.break_glass, coordctl pause %s; "
+                 "then status says when to resume",
+                 name);
 }
 
 bool api_move_is_doubted(const struct state *s, const struct service *svc)

@@ -294,7 +294,7 @@
     X(OBSTACLE_ELSEWHERE, "guard_elsewhere", "correct data_dir under local:, or give each server a lease_guard.socket of its own", "another server answers at guard_socket, or one that coordd cannot see") \
     X(OBSTACLE_OPEN, "guard_open", "if it has taken writes, stop PostgreSQL and copy its data directory away; then remove lease_guard.break_glass and restart PostgreSQL", "lease_guard enforces nothing") \
     X(OBSTACLE_GLASS_FILE, "glass_file", "if it has taken writes, copy its data directory away; remove lease_guard.break_glass before you start PostgreSQL", "with that file it would take writes without a lease") \
-    X(OBSTACLE_DATABASE, "other_database", "make a new copy of the primary", "its server holds another database than the service's") \
+    X(OBSTACLE_DATABASE, "other_database", "only if the primary has the right database, make a new copy of the primary", "its server holds another database than the service's") \
     X(OBSTACLE_LACKS, "lacks_writes", "put the newest copy back", "it lacks writes that were acknowledged") \
     X(OBSTACLE_TARGET, "recovery_target", "unless it is being restored, remove recovery_target* and restart PostgreSQL", "with that setting the server stops when it is promoted") \
     X(OBSTACLE_PAUSED, "replay_paused", "raise the setting that its log names and restart; if it names none, SELECT pg_wal_replay_resume()", "replay is paused, by hand or because a setting is lower than the primary's") \

@@ -407,7 +407,9 @@ TEST_ON(a_primary_that_came_back_as_a_standby_within_its_lease_is_to_be_promoted
     assert_int_equal(judge(k)->health, API_OK); /* as just after a promotion, before the next read */
     assert_accepted(core_canary(k, NODE_A, ROLE_STANDBY, CANARY_REFUSED), k);
     assert_int_equal(judge_with(k, &seen)->health, API_CRITICAL);
-    assert_says(judge_with(k, &seen)->way_out, "SELECT pg_promote() at site-a");
+    assert_says(judge_with(k, &seen)->way_out, "SELECT pg_promote() at site-a (its guard opens only under a lease)");
+    core_app(k)->config.mode = MODE_SHADOW;
+    assert_says(judge_with(k, &seen)->way_out, "only if it has all the writes");
 }
 
 TEST_ON(a_node_that_cannot_log_in_does_not_say_ok, struct core *k)

@@ -406,6 +406,11 @@ TEST_ON(giving_a_stand_in_up_does_not_advise_a_resume_that_could_stop_writes, st
 {
     core_app(k)->views[B].rival = core_app(k)->views[B].stands_in = true;
     assert_says(judge(k)->way_out, "coordctl pause app; then status says when to resume");
+    core_app(k)->views[A].opinions[state_member_slot(&k->state, NODE_A)].obstacle = OBSTACLE_LACKS;
+    assert_says(judge(k)->way_out, "do not give it up: site-a has an older copy");
+    core_app(k)->views[B].rival = core_app(k)->views[B].stands_in = false;
+    core_app(k)->lease.state = LEASE_EXPIRED;
+    assert_says(judge(k)->way_out, "Do not pause before");
 }
 
 TEST_ON(a_node_without_a_leader_gives_no_advice_about_a_move_that_may_be_over, struct core *k)
