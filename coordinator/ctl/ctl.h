@@ -175,7 +175,8 @@ int ctl_plan(const struct ctl *ctl);
 int ctl_promote(const struct ctl *ctl);
 /* Prints an operation's progress until it has ended. */
 int ctl_follow(const struct ctl *ctl, int64_t operation);
-/* Prints `what`, then asks at the terminal for the service's name. Any exit code but OK: something else was typed, and that was printed. */
+/* Prints `what`, then asks at the terminal for the service's name. Any exit code but OK: something else was typed, or the service has moved or got a new operation
+ * meanwhile, and that was printed. */
 int ctl_confirm(const struct ctl *ctl, const char *what);
 int ctl_switchover(const struct ctl *ctl); /* and failback */
 int ctl_takeover(const struct ctl *ctl);

@@ -246,18 +246,47 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
                     "operation %" PRId64 " has not ended yet, and continues in the cluster", id);
 }
 
+/* What a person's confirmation refers to. */
+struct situation {
+    char primary[NAME_MAX_BYTES];
+    int64_t operation; /* 0: none is active */
+};
+
+static int situation_read(const struct ctl *ctl, struct situation *out)
+{
+    int exit_code;
+    struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, "").text, NULL, &exit_code);
+
+    if (answer == NULL)
+        return exit_code;
+    text_set(out->primary, sizeof out->primary, "%s", ctl_word_or(answer, "primary", "no site"));
+    out->operation = json_look_int(json_look(answer, "operation"), "id", 0);
+    json_free(answer);
+    return CTL_OK;
+}
+
+/* A person may hesitate for minutes, and the node would apply the command to whatever it finds then. */
 int ctl_confirm(const struct ctl *ctl, const char *what)
 {
+    struct situation shown = { .operation = 0 }, now = shown;
     char line[128];
+    int exit_code = situation_read(ctl, &shown);
 
-    (void)fprintf(ctl->err, "%s\nType the service's name to go on: ", what);
+    if (exit_code != CTL_OK)
+        return exit_code;
+    (void)fprintf(ctl->err, "%s\nIts primary is %s. Type the service's name to go on: ", what, shown.primary);
     (void)fflush(ctl->err);
-    if (fgets(line, sizeof line, stdin) != NULL) {
-        line[strcspn(line, "\n")] = '\0';
-        if (strcmp(line, ctl->service) == 0)
-            return CTL_OK;
-    }
-    return ctl_fail(ctl, STATUS_REFUSED, NULL, "you did not type the service's name; nothing was done");
+    if (fgets(line, sizeof line, stdin) == NULL)
+        line[0] = '\0';
+    line[strcspn(line, "\n")] = '\0';
+    if (strcmp(line, ctl->service) != 0)
+        return ctl_fail(ctl, STATUS_REFUSED, NULL, "you did not type the service's name; nothing was done");
+    exit_code = situation_read(ctl, &now);
+    if (exit_code == CTL_OK &&
+        (!text_equal(now.primary, shown.primary) || (now.operation != 0 && now.operation != shown.operation)))
+        return ctl_fail(ctl, STATUS_REFUSED, ctl_format("coordctl status %s, and decide anew", ctl->service).text,
+                        "the service has moved, or an operation has begun, while you were asked; nothing was done");
+    return exit_code;
 }
 
 static void print_message(const struct ctl *ctl, const struct json_t *answer)
@@ -301,11 +330,12 @@ int ctl_promote(const struct ctl *ctl)
         struct ctl_text what =
             ctl_format("You override %s for service %s. If you are wrong, you lose what these gates protect.",
                        ctl->force, ctl->service);
+        int exit_code = ctl->interactive
+                            ? ctl_confirm(ctl, what.text)
+                            : ctl_usage(ctl, "promote: --force without a terminal needs --confirm %s", ctl->service);
 
-        if (!ctl->interactive)
-            return ctl_usage(ctl, "promote: --force without a terminal needs --confirm %s", ctl->service);
-        if (ctl_confirm(ctl, what.text) != CTL_OK)
-            return CTL_FAILED;
+        if (exit_code != CTL_OK)
+            return exit_code;
     }
     return start(ctl, "/promote", site_body(ctl, ctl->operands[0]));
 }

@@ -1,8 +1,11 @@
 """A person moves the service: with the old primary alive, dead, against a gate, and with a typed override."""
 from __future__ import annotations
 
+import os
 import re
+import subprocess
 import time
+from collections.abc import Callable
 
 from lab.files import edit
 from tests.e2e.scenario import Stage, scenario
@@ -50,6 +53,35 @@ def a_promotion_is_refused_by_a_gate_and_done_with_a_typed_override(stage: Stage
     stage.expect(operation["overrides"] == ["paused"] and "the window is closed" in operation["reason"],
                  f"the override is recorded: {operation['by']}, {operation['reason']}")
     stage.counts(lost=0)
+
+
+def force_at_a_terminal(stage: Stage, site: str, typed: bytes, meanwhile: Callable[[], object] = lambda: None) -> str:
+    ours, its = os.openpty()
+    argv = stage.lab.node("site-c").ctl_argv("promote", site, "-s", "app", "--force", "paused", "--reason", "a test")
+    with subprocess.Popen(argv, stdin=its, stderr=its, stdout=subprocess.DEVNULL) as command, open(ours, "r+b", buffering=0) as terminal:
+        said = b""
+        while not said.endswith(b"to go on: "):
+            said += terminal.read(1)
+        meanwhile()
+        terminal.write(typed + b"\n")
+        code = command.wait(60)
+        os.write(its, b"\0")
+        while not said.endswith(b"\0"):
+            said += terminal.read(1)
+    os.close(its)
+    return f"{code} {said.decode()}"
+
+
+@scenario(restarts=True, rejoins=True)
+def an_override_at_a_terminal_counts_only_for_the_primary_that_was_shown(stage: Stage) -> None:
+    node = stage.lab.node("site-c")
+    stage.expect("did not type" in force_at_a_terminal(stage, "site-b", b"yes"), "another word does nothing")
+    said = force_at_a_terminal(stage, "site-a", b"app", lambda: node.ctl_text("switchover", "site-b", "-s", "app", timeout_s=120))
+    stage.expect("Its primary is site-a" in said and "while you were asked" in said, "a move meanwhile voids the confirmation")
+    stage.expect(node.service()["primary"] == "site-b", "the service stays where the colleague has moved it")
+    node.ctl_text("pause", "app")
+    said = force_at_a_terminal(stage, "site-a", b"app")
+    stage.expect(said.startswith("0 ") and node.service()["primary"] == "site-a", "otherwise the name confirms it")
 
 
 def fear_paused_guests(stage: Stage) -> None:
