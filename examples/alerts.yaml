@@ -1,5 +1,5 @@
 # Alerting rules for Prometheus (rule_files), explained in docs/alerts.md. `page`: somebody gets up; `ticket`: somebody looks in the morning.
-# All nodes report the same about a service, unless one is cut off. So most rules take the best value of all nodes; CoordServiceCritical takes the worst.
+# All nodes report the same about a service, unless one is cut off. So most rules take the best value of the nodes. Health takes the worst: some findings are known only beside the server.
 groups:
   - name: coord
     rules:
@@ -25,7 +25,7 @@ groups:
           summary: "{{ $labels.service }}: if its primary is lost now, nothing moves by itself"
           action: "coordctl why {{ $labels.service }}"
       - alert: CoordServiceWarning
-        expr: min by (service) (coord_service_health) == 1 and max by (service) (coord_failover_possible) == 1
+        expr: max by (service) (coord_service_health unless on (instance) coord_leader_known == 0) == 1 and max by (service) (coord_failover_possible) == 1
         for: 15m
         labels: { severity: ticket }
         annotations:
@@ -45,14 +45,14 @@ groups:
           summary: "a move, a drill or a runbook has ended"
           action: "coordctl incidents; after a move, the old primary is to be made a standby again (docs/rejoin.md)"
       - alert: CoordStandbyNotReady
-        expr: max by (service, site) (coord_standby_ready) == 0
+        expr: max by (service, site) (coord_standby_ready unless on (instance) coord_leader_known == 0) == 0
         for: 10m
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.service }}: {{ $labels.site }} cannot take over"
           action: "coordctl why {{ $labels.service }}"
       - alert: CoordNotSynchronous
-        expr: min by (service) (coord_sync_missing) == 1
+        expr: min by (service) (coord_sync_missing unless on (instance) coord_leader_known == 0) == 1
         for: 5m
         labels: { severity: ticket }
         annotations:

@@ -69,9 +69,10 @@ tests:
               summary: "app: if its primary is lost now, nothing moves by itself"
               action: coordctl why app
 
-  - name: a warning that no gate knows of, such as a broken postgresql.conf at the standby, is a ticket
+  - name: a warning that no gate knows of, such as a broken postgresql.conf at the standby, is a ticket, also if only one node sees it
     interval: 1m
     input_series:
+      - { series: 'coord_service_health{service="app",instance="c"}', values: '0x30' }
       - { series: 'coord_service_health{service="app",instance="a"}', values: '1x30' }
       - { series: 'coord_failover_possible{service="app",instance="a"}', values: '1x30' }
     alert_rule_test:
@@ -166,6 +167,18 @@ tests:
             exp_annotations:
               summary: "app has no standby that confirms its writes"
               action: "coordctl status app"
+  - name: the old state of a node that is cut off hides no ticket
+    interval: 1m
+    input_series:
+      - { series: 'coord_leader_known{instance="b"}', values: '0x30' }
+      - { series: 'coord_sync_missing{service="app",instance="a"}', values: '1x30' }
+      - { series: 'coord_sync_missing{service="app",instance="b"}', values: '0x30' }
+      - { series: 'coord_standby_ready{service="app",site="site-b",instance="a"}', values: '0x30' }
+      - { series: 'coord_standby_ready{service="app",site="site-b",instance="b"}', values: '1x30' }
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing",alertname=~"CoordNotSynchronous|CoordStandbyNotReady"})
+        eval_time: 15m
+        exp_samples: [ { value: 2 } ]
   - name: an overdue drill and a finding are tickets
     interval: 1m
     input_series:
