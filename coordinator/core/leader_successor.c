@@ -4,8 +4,9 @@
 #include "core/links.h"
 #include "core/membership.h"
 
-#define SETTLED_ELECTIONS 4               /* a new leader leads this many election timeouts before it hands over */
-#define LATE_RENEWALS 2                   /* a lease that has missed so many is probably running out */
+#define SETTLED_ELECTIONS 4 /* a new leader leads this many election timeouts before it hands over */
+#define LATE_RENEWALS 2     /* a lease that has missed so many is probably running out */
+#define LAST_MESSAGE_MS 60000
 #define STAYS_US (600 * INT64_C(1000000)) /* a link that loses most beats never counts as cut */
 
 /* The node that an operator asked to lead, until that request runs out; 0: none. The log's time stands still while no entry is written; the leader's does not. */
@@ -80,12 +81,16 @@ static bool message_is_due(const struct leader *l, const struct state *s)
     return false;
 }
 
-/* The lead may have come from a node that cannot send, and must not go back there between the messages of one outage. */
+/* The lead may have come from a node that cannot send, and must not go back there between the messages of one outage. The last one holds it only briefly:
+ * this node may be the one that cannot send, and no failure of that message makes it hand over. */
 static bool has_more_to_tell(const struct leader *l, const struct state *s)
 {
+    int64_t now_ms = l->stamp_us / 1000;
+
     for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++)
         for (unsigned i = 0; i < svc->config.notify_count; i++)
-            if (svc->outage.lasts || outage_due(svc, i, l->stamp_us / 1000) != NOTICE_NONE)
+            if (svc->outage.lasts ||
+                (now_ms - svc->outage.ended_ms < LAST_MESSAGE_MS && outage_due(svc, i, now_ms) != NOTICE_NONE))
                 return true;
     return false;
 }
