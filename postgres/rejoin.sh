@@ -817,7 +817,7 @@ has_parted() {
 treat_as_old_primary() {
     spare_broken_glass
     parted=1
-    trap '[ ! -d "$data" ] || [ -e "$data/standby.signal" ] || touch "$data/standby.signal"' EXIT
+    trap '[[ ! -d $data || -e $data/standby.signal || -e $data/lease_guard.break_glass ]] || touch "$data/standby.signal"' EXIT
     rm "$data/standby.signal"
 }
 
@@ -876,6 +876,7 @@ if is_standby; then
     :
 elif [ -d "$data" ] && has_nothing_of_its_own; then
     how='not rewound: it had nothing of its own'
+    spare_broken_glass
     save_unarchived
     spare_fork_segment "$data"
     drop_slots
@@ -905,6 +906,7 @@ elif [ -d "$data" ]; then
                 copy_anew "$written"
             fi
         else
+            spare_broken_glass
             spare_fork_segment "$data"
             drop_slots
             follow_primary "$data"
