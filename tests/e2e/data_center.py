@@ -255,6 +255,7 @@ def a_customers_plan_for_a_lost_data_center_is_carried_out(stage: Stage) -> None
         stage.lab.node("site-c").ctl_text("approve", plan.operation, "providers")
         stage.lab.until(lambda: f"coordctl retry {plan.operation} tests" in plan.receivers.chat[-1], 60, "the chat is told of the failed tests")
         stage.expect("(!channel)" in plan.receivers.chat[-1], "their output cannot steer the chat")
+        stage.expect("has been tried already" in stage.ctl_refused("site-c", "approve", plan.operation, "tests"), "a late approval repeats no step")
         (plan.place / "mended").touch()
         stage.lab.node("site-c").ctl_text("retry", plan.operation, "tests")
         stage.lab.until(lambda: plan.mails("restored"), 60, "the mail")
