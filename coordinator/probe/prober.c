@@ -25,6 +25,7 @@ struct prober {
     struct prober_config config;
     uint64_t config_version;
     struct sight_shared shared[SERVICES_MAX];
+    char shared_by[SERVICES_MAX][NAME_MAX_BYTES]; /* one snapshot may remove a service, and add another in its place */
     struct target *targets[SERVICES_MAX][SITES_MAX];
     struct login_pace pace;
     struct trying *trying;  /* the newest first */
@@ -81,6 +82,10 @@ static void follow_config(struct prober *p, service_id service, const struct ser
 {
     const struct target_owner owner = { .config = &p->config, .pace = &p->pace, .ctx = p, .closed = on_part_closed };
 
+    if (!text_equal(p->shared_by[service], svc->config.name)) {
+        text_set(p->shared_by[service], NAME_MAX_BYTES, "%s", svc->config.name);
+        sight_shared_init(&p->shared[service], SITE_NONE);
+    }
     for (unsigned site = 0; site < SITES_MAX; site++) {
         struct target **slot = &p->targets[service][site];
         bool wanted = svc->present && service_config_site(&svc->config, (site_id)site) != NULL;

@@ -147,6 +147,7 @@ TEST(a_service_of_another_name_in_the_same_place_is_another_service)
     run_until(primary_is_up, "an opinion");
     (void)text_copy(w->state.services[0].config.name, NAME_MAX_BYTES, "other"); /* one snapshot: removed and added */
     apply_config();
+    assert_int_equal(prober_primary_lsn(w->prober, 0), 0);
     assert_int_equal(opinion_of(0).word, OPINION_UNKNOWN);
 }
 
