@@ -4,9 +4,9 @@
 #include "core/links.h"
 #include "core/membership.h"
 
-#define SETTLED_ELECTIONS 4 /* a new leader leads this many election timeouts before it hands over */
-#define LATE_RENEWALS 2     /* a lease that has missed so many is probably running out */
-#define LAST_MESSAGE_MS 60000
+#define SETTLED_ELECTIONS 4               /* a new leader leads this many election timeouts before it hands over */
+#define LATE_RENEWALS 2                   /* a lease that has missed so many is probably running out */
+#define LAST_MESSAGE_MS 1800000           /* Statuspage takes the messages of many services one by one */
 #define STAYS_US (600 * INT64_C(1000000)) /* a link that loses most beats never counts as cut */
 
 /* The node that an operator asked to lead, until that request runs out; 0: none. The log's time stands still while no entry is written; the leader's does not. */
@@ -81,7 +81,7 @@ static bool message_is_due(const struct leader *l, const struct state *s)
     return false;
 }
 
-/* The lead may have come from a node that cannot send, and must not go back there between the messages of one outage. The last one holds it only briefly:
+/* The lead may have come from a node that cannot send, and must not go back there between the messages of one outage. The last one holds it for a limited time:
  * this node may be the one that cannot send, and no failure of that message makes it hand over. */
 static bool has_more_to_tell(const struct leader *l, const struct state *s)
 {

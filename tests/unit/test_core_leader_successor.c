@@ -65,7 +65,7 @@ TEST_ON(the_lead_does_not_go_back_to_the_witness_between_the_messages_of_an_outa
     outage->lasts = false;
     outage->ended_ms = k->now_ms;
     assert_int_equal(successor_in_an_outage(k, NODE_B, false), 0);
-    outage->ended_ms = k->now_ms - 600000; /* so this node cannot send */
+    outage->ended_ms = k->now_ms - 3600000; /* so this node cannot send */
     assert_int_equal(successor_in_an_outage(k, NODE_B, false), NODE_C);
     outage->ended_ms = k->now_ms;
     outage->told[0].notice = NOTICE_RESOLVED;
