@@ -14,8 +14,8 @@
 struct saved_settings {
     char primary_conninfo[SAVED_CONNINFO_MAX];
     char retry_interval[32]; /* wal_retrieve_retry_interval */
-    bool conninfo_altered,
-        interval_altered;         /* the value came from ALTER SYSTEM, and not from a file that a person keeps */
+    /* The value came from ALTER SYSTEM, and not from a file that a person keeps. */
+    bool conninfo_altered, interval_altered;
     char primary[NAME_MAX_BYTES]; /* the site that was the primary then */
 };
 

@@ -48,12 +48,12 @@ struct sever {
     struct error work_err;
 };
 
-#define ALTERED_SQL(name) "(SELECT sourcefile LIKE '%/postgresql.auto.conf' FROM pg_settings WHERE name = '" name "')"
 static const char look_sql[] =
     "SELECT pg_is_in_recovery(), current_setting('primary_conninfo'),"
     " current_setting('wal_retrieve_retry_interval'),"
-    " pg_has_role(current_user, 'pg_read_all_stats', 'USAGE'), current_setting('primary_slot_name')," ALTERED_SQL(
-        "primary_conninfo") "," ALTERED_SQL("wal_retrieve_retry_interval");
+    " pg_has_role(current_user, 'pg_read_all_stats', 'USAGE'), current_setting('primary_slot_name'),"
+    " (SELECT sourcefile LIKE '%/postgresql.auto.conf' FROM pg_settings WHERE name = 'primary_conninfo'),"
+    " (SELECT sourcefile LIKE '%/postgresql.auto.conf' FROM pg_settings WHERE name = 'wal_retrieve_retry_interval')";
 enum look_column { IN_RECOVERY, CONNINFO, INTERVAL, SEES_RECEIVER, SLOT, CONNINFO_ALTERED, INTERVAL_ALTERED };
 
 #define GONE_REST_SQL SESSION_BACKLOG_SQL ", current_setting('primary_conninfo') <> ''"

@@ -15,8 +15,8 @@
 
 struct sever_file {
     const char *path; /* on this node, outside the data directory; it holds a secret, so it is made 0600 */
-    const char *
-        primary; /* the site that is the primary now. The file outlasts a promotion, and must not lead back to an earlier primary */
+    /* The site that is the primary now. The file outlasts a promotion, and must not lead back to an earlier primary. */
+    const char *primary;
 };
 
 /* Both copy their arguments, and fill what position_begin() fills. */
