@@ -3,7 +3,7 @@
  * in coordd. Ends with 0 when all is done, 1 when something has failed ATTEMPTS times (1).
  * With RUN_ACTION_BY_HAND in the environment it prints what a person would type, and does nothing. With RUN_ACTION_CHECK=ADDRESS:PORT it runs the
  * action's check, and that is its resolver. RESOLVER=ADDRESS:PORT sets the resolver alone.
- * With WAKES_AFTER=N the node stands still during command N, and never catches up; after DEADLINE_MS the attempt is cancelled. */
+ * With WAKES_AFTER=N the node stands still during command N. It catches up after WAKES_FOR questions, or never: then the attempt is cancelled after DEADLINE_MS. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,10 +29,12 @@ static void wake(void *ctx)
 
 static bool has_just_woken(void *ctx)
 {
-    static unsigned asked;
+    static unsigned asked, waited;
 
     (void)ctx;
-    return getenv("WAKES_AFTER") != NULL && asked++ >= strtoul(getenv("WAKES_AFTER"), NULL, 10);
+    if (getenv("WAKES_AFTER") == NULL || asked++ < strtoul(getenv("WAKES_AFTER"), NULL, 10))
+        return false;
+    return getenv("WAKES_FOR") == NULL || waited++ < strtoul(getenv("WAKES_FOR"), NULL, 10);
 }
 
 static void text(char *out, size_t capacity_bytes, const char *value)

@@ -226,7 +226,8 @@ class CloneTest(unittest.TestCase):
             self.refuses("make", "no superuser", pods=(listen, f"mighty{number}"))
         self.clone("make", pods=(listen, "shop"))
         with open(os.path.join(self.home, "run/pods.yaml"), encoding="utf-8") as file:
-            _, secret = yaml.safe_load_all(file)
+            policy, secret = yaml.safe_load_all(file)
+        self.assertRegex(policy["metadata"]["annotations"]["clone"], "^[0-9a-f]{16}$")  # by which `admit` knows an earlier drill's leftovers
         login = {"dbname": "postgres", **{key[2:].lower(): value for key, value in secret["stringData"].items()}}
         with psycopg2.connect(**login).cursor() as cursor:
             cursor.execute("SHOW cluster_name")

@@ -68,6 +68,7 @@ TEST(a_value_of_alter_system_goes_back_there)
     (void)pg_server_sql(&altered, "SELECT pg_reload_conf()");
     pg_server_await(&altered, "SHOW wal_retrieve_retry_interval", "3s");
     sever(&altered);
+    pg_server_await(&altered, "SHOW wal_retrieve_retry_interval", "99ms"); /* the value that rejoin.sh removes */
     unsever(&altered);
     pg_server_await(&altered, "SHOW wal_retrieve_retry_interval", "3s");
 }

@@ -78,6 +78,9 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
         with mock.patch.dict(os.environ, WAKES_AFTER="1", DEADLINE_MS="2000"):
             self.assertFalse(self.do("promote", self.url(self.replica))[0])
         self.assertIn("slave", self.ask(self.replica, "ROLE"))
+        with mock.patch.dict(os.environ, WAKES_AFTER="1", WAKES_FOR="3"):
+            self.assertTrue(self.do("promote", self.url(self.replica))[0])
+        self.assertIn("master", self.ask(self.replica, "ROLE"))
 
     def test_a_replica_without_a_copy_is_not_promoted(self) -> None:
         empty = self.start(f"replicaof 127.0.0.1 {free_port()}\ndbfilename none.rdb")
