@@ -8,11 +8,13 @@
 #define CARES_NO_DEPRECATED /* ares_query: what replaces it came with 1.28 */
 #include <ares.h>
 #include <arpa/nameser.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -220,6 +222,14 @@ static bool take_servers_of(struct resolver *r, ares_channel fresh)
     return taken;
 }
 
+/* c-ares takes a file that it cannot open, also for lack of descriptors, for one that names 127.0.0.1. */
+static bool system_file_opens(void)
+{
+    int fd = open(SYSTEM_FILE, O_RDONLY | O_CLOEXEC);
+
+    return fd >= 0 && close(fd) == 0;
+}
+
 /* c-ares reads the file once, and a node runs for longer than name servers last. Never call this from a callback of c-ares. */
 static void follow_system(struct resolver *r)
 {
@@ -229,7 +239,7 @@ static void follow_system(struct resolver *r)
     if (!r->follows_system || stat(SYSTEM_FILE, &now) != 0 ||
         (now.st_ino == r->file.st_ino && now.st_size == r->file.st_size && now.st_ctime == r->file.st_ctime &&
          now.st_ctim.tv_nsec == r->file.st_ctim.tv_nsec) ||
-        ares_init_options(&fresh, &(struct ares_options){ 0 }, 0) != ARES_SUCCESS)
+        !system_file_opens() || ares_init_options(&fresh, &(struct ares_options){ 0 }, 0) != ARES_SUCCESS)
         return;
     if (take_servers_of(r, fresh))
         r->file = now;

@@ -1,6 +1,7 @@
 /* resolve and http_client on a real loop. Faults come from script_server. */
 #include <sched.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "http_rig.h"
@@ -231,6 +232,20 @@ static void on_resolved_ask_anew(void *ctx, const struct resolve_result *result,
     resolve_begin(ctx, "127.0.0.1", WAIT_MS, on_resolved, NULL);
 }
 
+/* The file was written again, and cannot be read at this moment: the servers must stay. */
+static void resolve_without_descriptors(struct resolver *r)
+{
+    struct rlimit usual;
+
+    write_server("/etc/resolv.conf", "127.9.9.22 ");
+    reset();
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, usual.rlim_max }), 0);
+    resolve_begin(r, "127.0.0.1", WAIT_MS, on_resolved, NULL);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    run(1);
+}
+
 TEST(the_systems_new_name_servers_are_taken_over_while_the_old_one_is_silent)
 {
     const struct sockaddr_in old = { .sin_family = AF_INET, .sin_port = htons(53), .sin_addr = { htonl(0x7f090901) } };
@@ -250,6 +265,7 @@ TEST(the_systems_new_name_servers_are_taken_over_while_the_old_one_is_silent)
     resolve_begin(r, "app.example.test", WAIT_MS, on_resolved, NULL);
     resolve_begin(r, "db.example.test", 50, on_resolved_ask_anew, r);
     run(3);
+    resolve_without_descriptors(r);
     assert_int_equal(resolver_servers(r, now, 1), 1);
     close_resolver(r);
     assert_int_equal(close(silent), 0);
