@@ -39,6 +39,14 @@ static bool disagrees(const char *line)
            strstr(line, "SASL authentication") != NULL || strstr(line, "GSSAPI continuation") != NULL;
 }
 
+/* libpq's own words, or those of a system call here. A server that cannot fork has no SQLSTATE either, and that does count against it. */
+static bool lacks_memory(const char *line)
+{
+    return strstr(line, "could not fork") == NULL &&
+           (strstr(line, "out of memory") != NULL || strstr(line, "Cannot allocate memory") != NULL ||
+            strstr(line, "No buffer space") != NULL);
+}
+
 /* libpq has no codes of its own. Its words are English, since this program sets no locale. */
 void pg_connect_judge(const char *message, char sqlstate[6], struct error *err)
 {
@@ -53,6 +61,8 @@ void pg_connect_judge(const char *message, char sqlstate[6], struct error *err)
         (void)error_set(err, STATUS_REFUSED, "%s", line);
     else if (strstr(line, "Too many open files") != NULL) /* the server's own lack comes with an SQLSTATE */
         (void)error_set(err, STATUS_FAILED, "%s; raise LimitNOFILE= of coordd", line);
+    else if (lacks_memory(line))
+        (void)error_set(err, STATUS_FAILED, "coordd's own host is short of memory: %s", line);
     else if (strstr(line, "does not support SSL") != NULL)
         (void)error_set(err, STATUS_INVALID, "its PostgreSQL has no TLS: coordctl pki server, ssl = on");
     else if (strstr(line, "certificate") != NULL)

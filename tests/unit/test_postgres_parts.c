@@ -48,6 +48,10 @@ TEST(a_refusal_by_a_living_server_is_no_failure)
         { "SSL error: sslv3 alert handshake failure\n", PROBE_NEUTRAL },
         { "SSL error: unexpected eof while reading\n", PROBE_FAILED },
         { "SSL SYSCALL error: Connection reset by peer\n", PROBE_FAILED },
+        { "could not create socket: No buffer space available\n", PROBE_NEUTRAL },
+        { "could not create socket: Cannot allocate memory\n", PROBE_NEUTRAL },
+        { "out of memory\n", PROBE_NEUTRAL },
+        { "could not fork new process for connection: Cannot allocate memory\n", PROBE_FAILED },
         { "could not find digest for NID UNDEF\n", PROBE_NEUTRAL }, /* a certificate that is signed with Ed25519 */
         { "authentication method 6 not supported\n", PROBE_NEUTRAL },
         { "none of the server's SASL authentication mechanisms are supported\n", PROBE_NEUTRAL },
