@@ -144,6 +144,19 @@ static void link_broken(struct guard_client *g, enum status status_when_sent, co
         fail_later(g->queue, g->queue->sent ? status_when_sent : STATUS_UNREACHABLE, why);
 }
 
+/* The fence takes STATUS_UNREACHABLE for "no guard listens". Only the kernel can say that; a lack of rights or descriptors here does not. */
+static void connect_failed(struct guard_client *g, int uv_status)
+{
+    bool absent = uv_status == UV_ENOENT || uv_status == UV_ECONNREFUSED;
+
+    link_close(g);
+    while (g->queue != NULL)
+        if (uv_status == UV_EAGAIN) /* a listener that accepts nothing is a frozen guard */
+            fail_later(g->queue, STATUS_TIMED_OUT, "its queue of connections is full");
+        else
+            fail_later(g->queue, absent ? STATUS_UNREACHABLE : STATUS_FAILED, uv_strerror(uv_status));
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct guard_request *r = timer->data;
@@ -259,17 +272,11 @@ static void on_connect(uv_connect_t *connect, int uv_status)
     struct guard_client *g = link->client;
 
     if (link->closing)
-        return;                   /* on_link_closed continues */
-    if (uv_status == UV_EAGAIN) { /* a listener that accepts nothing is a frozen guard, not an absent one */
-        link_close(g);
-        while (g->queue != NULL)
-            fail_later(g->queue, STATUS_TIMED_OUT, "its queue of connections is full");
-        return;
-    }
+        return; /* on_link_closed continues */
     if (uv_status == 0)
         uv_status = uv_read_start((uv_stream_t *)&link->pipe, on_allocate, on_read);
     if (uv_status != 0) {
-        link_broken(g, STATUS_UNREACHABLE, uv_strerror(uv_status));
+        connect_failed(g, uv_status);
         return;
     }
     link->connected = true;
@@ -283,7 +290,7 @@ static void connect_begin(struct guard_client *g)
 
     if (link == NULL || uv_pipe_init(g->loop, &link->pipe, 0) != 0) {
         free(link);
-        link_broken(g, STATUS_UNREACHABLE, "out of memory");
+        connect_failed(g, UV_ENOMEM);
         return;
     }
     link->client = g;

@@ -49,7 +49,7 @@ struct guard_answer {
     char reason[16]; /* of STATUS_REFUSED: instance, future, epoch, closed, invalid, break_glass */
 };
 
-/* err: STATUS_REFUSED (see reason), STATUS_INVALID (the server did not understand us), STATUS_UNREACHABLE (nothing was sent),
+/* err: STATUS_REFUSED (see reason), STATUS_INVALID (the server did not understand us), STATUS_UNREACHABLE (nothing was sent), STATUS_FAILED (likewise, but a guard may listen),
  * STATUS_UNKNOWN or STATUS_TIMED_OUT (sent, not answered, or its queue of connections is full), STATUS_CORRUPT, STATUS_FULL, STATUS_CANCELED. `answer` is never NULL. */
 typedef void (*guard_cb)(void *ctx, const struct guard_answer *answer, const struct error *err);
 

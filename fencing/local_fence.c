@@ -305,9 +305,9 @@ static void step_decide(struct local_fence *f)
         if (guard_was_there(f)) {
             (void)error_set(
                 &f->obstacle, STATUS_FAILED,
-                "no server is seen in %s, but one serves its guard's socket: data_dir or guard_socket is another "
-                "server's, or coordd is not in PostgreSQL's PID and IPC namespaces",
-                f->request.data_dir);
+                "no server is seen in %s, but one may serve its guard's socket: data_dir or guard_socket is another "
+                "server's, or coordd is not in PostgreSQL's PID and IPC namespaces (%s)",
+                f->request.data_dir, f->guard_err.text);
             pause_begin(f);
         } else if (!f->sealed && !f->request.check_only) {
             job_begin(f, SEALED, DATA_DIR_SEAL_EMPTY, 0); /* a server that starts before the seal may take writes */
