@@ -50,6 +50,7 @@ struct data_dir_state {
     bool broke_off;
     bool glass_broken;       /* lease_guard.break_glass: no lease binds a server that starts here */
     uint32_t glass_timeline; /* on which it would write; 0: there is no such file, or it is a standby */
+    int signs_errno; /* not 0: a file behind the five members above could not be looked at. The fence does not need them; a start and a rejoin do */
     /* PATH.rejoining exists: a rejoin is under way or was interrupted. Also set with an error, since a rejoin moves the directory away. */
     bool rejoining;
     bool boxed_in;                   /* no rejoin could make that directory; after every order */

@@ -1,6 +1,7 @@
 #include "fencing/data_dir_signs.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -18,6 +19,16 @@ static bool has_file(const char *directory, const char *name, struct stat *found
 
     (void)snprintf(path, sizeof path, "%s/%s", directory, name);
     return stat(path, found) == 0;
+}
+
+/* For a file that forbids a start or a rejoin: a look that has failed does not show that it is absent. */
+static bool has_sign(const char *directory, const char *name, struct stat *found, struct data_dir_state *state)
+{
+    bool has = has_file(directory, name, found);
+
+    if (!has && errno != ENOENT)
+        state->signs_errno = errno;
+    return has;
 }
 
 bool data_dir_control(const char *directory, struct control *control)
@@ -60,13 +71,13 @@ static bool is_copy(const char *directory)
 }
 
 /* recovery.signal alone does not tell: a standby that had both files keeps that one when it is promoted. */
-static bool restores(const char *directory)
+static bool restores(const char *directory, struct data_dir_state *state)
 {
     struct control control;
     struct stat file;
 
-    return has_file(directory, "recovery.signal", &file) &&
-           (has_file(directory, "backup_label", &file) ||
+    return has_sign(directory, "recovery.signal", &file, state) &&
+           (has_sign(directory, "backup_label", &file, state) ||
             (data_dir_control(directory, &control) &&
              (control.state == CONTROL_IN_ARCHIVE_RECOVERY || control.state == CONTROL_STANDBY_SHUT_DOWN)));
 }
@@ -105,10 +116,10 @@ void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state 
     (void)clock_gettime(CLOCK_BOOTTIME, &up);
     booted = has_file(directory, "global/pg_control", &file) && file.st_mtime < wall.tv_sec - up.tv_sec;
     state->broke_off = !is_copy(directory) && (has_lock || booted || lacks_shutdown(directory));
-    state->standby = has_file(directory, SEAL_FILE, &file) && file.st_mtime != SEAL_TIME;
+    state->standby = has_sign(directory, SEAL_FILE, &file, state) && file.st_mtime != SEAL_TIME;
     if (state->standby && data_dir_control(directory, &control) && control.state == CONTROL_IN_PRODUCTION)
         state->broke_off = false; /* no standby has written that: a primary is being copied here */
-    state->restores = !state->standby && restores(directory);
-    state->glass_broken = has_file(directory, "lease_guard.break_glass", &file);
+    state->restores = !state->standby && restores(directory, state);
+    state->glass_broken = has_sign(directory, "lease_guard.break_glass", &file, state);
     state->glass_timeline = state->glass_broken && !state->standby ? newest_timeline(directory) : 0;
 }

@@ -23,7 +23,7 @@ enum {
 };
 
 bool data_dir_control(const char *directory, struct control *control); /* false: it cannot be read */
-/* Sets `standby`, `restores`, `broke_off`, `glass_broken` and `glass_timeline`. `has_lock`: postmaster.pid is there. */
+/* Sets `standby`, `restores`, `broke_off`, `glass_broken`, `glass_timeline` and `signs_errno`. `has_lock`: postmaster.pid is there. */
 void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state *state);
 
 #endif

@@ -107,9 +107,12 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
         log_failure(r, "lease_guard.break_glass is in data_dir; remove it, and type coordctl rejoin again");
     else if (err != NULL && !state->rejoining && r->scope == REJOIN_ORDERED)
         log_failure(r, err->text);
+    else if (state->signs_errno != 0 && r->scope == REJOIN_ORDERED)
+        log_failure(r, "some files in data_dir cannot be looked at; check its disk");
     /* A person may have broken the glass since a try that failed. */
     r->config.looked(r->config.ctx,
-                     !state->glass_broken && (state->rejoining || (err == NULL && is_meant(state, r->scope))),
+                     !state->glass_broken && state->signs_errno == 0 &&
+                         (state->rejoining || (err == NULL && is_meant(state, r->scope))),
                      state->rejoining && state->standby ? 0 : state->directory);
 }
 

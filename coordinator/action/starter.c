@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -188,8 +189,9 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
     struct starter *s = ctx;
 
     s->look = NULL;
-    if (s->config.glass != NULL)
-        s->config.glass(s->config.ctx, err == NULL && state->glass_broken, err == NULL ? state->glass_timeline : 0);
+    /* A failed look may have seen the break-glass file, but it does not show that the file is gone. */
+    if (s->config.glass != NULL && (state->glass_broken || (err == NULL && state->signs_errno == 0)))
+        s->config.glass(s->config.ctx, state->glass_broken, state->glass_timeline);
     if (is_outdated(s))
         return;
     if (err == NULL && waits_too_long(s, state) && s->kills++ < KILLS_MAX) {
@@ -206,6 +208,9 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
     } else if (state->life == DATA_DIR_RUNNING || (!s->primary && !(state->standby && state->broke_off))) {
         /* The server is starting or hangs, or was shut down on purpose, or is an old primary that must first be made a standby. */
         s->said[0] = '\0';
+    } else if (state->signs_errno != 0) {
+        not_started(s, strerror(state->signs_errno),
+                    "check the disk of data_dir: some of its files cannot be looked at");
     } else if (state->glass_broken) {
         not_started(s, "the break-glass file is there, so the server would take writes without a lease",
                     "remove lease_guard.break_glass, and start PostgreSQL by hand");

@@ -110,6 +110,52 @@ TEST(an_empty_lock_file_hides_neither_the_glass_nor_why_an_order_does_nothing)
     assert_false(old);
 }
 
+static void on_glass(void *ctx, bool found, uint32_t timeline)
+{
+    (void)timeline;
+    *(int *)ctx = found;
+}
+
+TEST(a_failed_look_before_a_start_tells_of_broken_glass_and_never_of_whole_glass)
+{
+    int found = -1;
+    struct starter *s = starter_create(&(struct starter_config){
+        .loop = &loop, .service = "app", .data_dir = data_dir, .ctx = &found, .glass = on_glass });
+
+    file_with("/postmaster.pid", "");
+    starter_begin(s, true, false);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(found, -1);
+    file_with("/lease_guard.break_glass", "");
+    starter_begin(s, true, false);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    starter_close(s, on_closed, NULL);
+    shell("rm %s/lease_guard.break_glass %s/postmaster.pid", data_dir, data_dir);
+    assert_int_equal(found, true);
+}
+
+/* A link to itself stands in for a disk that answers with an error. */
+TEST(a_break_glass_file_that_cannot_be_looked_at_stops_a_start_and_a_rejoin)
+{
+    int found = -1;
+    bool old = true;
+    struct starter *s = starter_create(&(struct starter_config){
+        .loop = &loop, .service = "app", .data_dir = data_dir, .ctx = &found, .glass = on_glass });
+    struct rejoiner *r = rejoiner_create(&(struct rejoiner_config){
+        .loop = &loop, .child = { .supervise_path = "" }, .data_dir = data_dir, .ctx = &old, .looked = on_looked });
+
+    shell("cd %s && ln -s lease_guard.break_glass lease_guard.break_glass", data_dir);
+    log_set_sink(on_log, NULL);
+    starter_begin(s, true, false);
+    rejoiner_look(r, REJOIN_ENDED);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    starter_close(s, on_closed, NULL);
+    rejoiner_close(r, on_closed, NULL);
+    shell("rm %s/lease_guard.break_glass", data_dir);
+    assert_true(found == -1 && !old);
+    assert_says(logged, "cannot be looked at");
+}
+
 static int lines_in(const char *suffix)
 {
     char path[300];
