@@ -14,17 +14,22 @@
 
 #define HELD_FILE "lease_guard.held"
 
-/* 0 if there is no file, or no whole position in it. */
+/* 0 if there is no file, or no whole position in it. A file that cannot be read stops the start: it would be overwritten with a later position. */
 static uint64 read_file(void)
 {
     FILE *file = AllocateFile(HELD_FILE, "r");
     char line[32], *end = NULL;
     uint64 lsn = 0;
 
-    if (file == NULL)
+    if (file == NULL && errno == ENOENT)
         return 0;
-    if (fgets(line, sizeof line, file) != NULL)
+    if (file != NULL && fgets(line, sizeof line, file) != NULL)
         lsn = strtou64(line, &end, 10);
+    if (file == NULL || ferror(file))
+        ereport(
+            FATAL,
+            (errcode_for_file_access(), errmsg("lease_guard: cannot read \"%s\": %m", HELD_FILE),
+             errhint("Make it readable for the server's user. Without it, an older copy could pass for the newest.")));
     (void)FreeFile(file);
     return end != NULL && *end == '\n' ? lsn : 0;
 }

@@ -77,6 +77,19 @@ class HoldingTest(unittest.TestCase):
         server.must_open()
         self.assertEqual(server.sql("SHOW lease_guard.held"), [("",)])
 
+    def test_a_position_that_cannot_be_read_is_not_replaced(self):
+        server = self.server()
+        before, held = self.holds(server), os.path.join(server.data, "lease_guard.held")
+        self.write_while_closed(server)
+        server.stop()
+        os.chmod(held, 0o200)
+        with self.assertRaisesRegex(AssertionError, "could not start server"):
+            server.start()
+        self.assertIn('cannot read "lease_guard.held"', server.log())
+        os.chmod(held, 0o600)
+        server.start()
+        self.assertEqual(self.holds(server), before)
+
     def test_nor_does_a_start_as_a_standby(self):
         server = self.server()
         before = self.holds(server)
