@@ -32,12 +32,15 @@
     " (SELECT n FROM pg_wal_lsn_diff(pg_last_wal_receive_lsn(), '0/0') n"                                              \
     "  WHERE mod(n, current_setting('wal_block_size')::int) <> 0), current_setting('lease_guard.held', true),"
 
-/* The last canary is the newest row, not the one of the highest epoch: a cluster that was given up may have left rows behind. */
+/* The last canary is the newest row, not the one of the highest epoch: a cluster that was given up may have left rows behind.
+ * A node whose clock was far ahead has left a row too, which must not hide those that were written since. */
 const char *const postgres_read_sql =
     READ_COLUMNS " (SELECT (extract(epoch FROM max(written_at)) * 1000)::bigint FROM coord.canary"
                  "  WHERE node = $1::bigint AND isfinite(written_at)),"
                  " CASE WHEN $2::bigint <> 0 AND NOT pg_is_in_recovery()"
-                 "  THEN (SELECT epoch FROM coord.canary ORDER BY written_at DESC LIMIT 1) END";
+                 "  THEN greatest((SELECT epoch FROM coord.canary ORDER BY written_at DESC LIMIT 1),"
+                 "  (SELECT epoch FROM coord.canary WHERE written_at < now() + interval '1 min'"
+                 "   ORDER BY written_at DESC LIMIT 1)) END";
 const char *const postgres_read_plain_sql = READ_COLUMNS " NULL, NULL WHERE ($1::bigint, $2::bigint) IS NOT NULL";
 
 const char *const postgres_canary_sql =

@@ -131,6 +131,9 @@ TEST(a_canary_is_acknowledged_and_seen_by_reads)
     assert_false(seen.view.no_canary);
     assert_true(seen.view.canary_own_written_ms >= before_ms);
     assert_true(seen.view.canary_own_written_ms <= clock_wall_ms());
+    (void)pg_server_sql(&server, "INSERT INTO coord.canary VALUES (8, 99, '2000-01-01'), (9, 3, '2999-01-01')");
+    assert_int_equal(look(fresh, PATIENCE_MS).view.canary_epoch, 41);
+    (void)pg_server_sql(&server, "DELETE FROM coord.canary WHERE node > 2");
     close_probe(canary);
     close_probe(fresh);
 }
