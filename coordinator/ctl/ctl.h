@@ -14,7 +14,7 @@
 
 #define CTL_SOCKET_DEFAULT "/run/coord/coordd.sock"
 #define CTL_TIMEOUT_MS_DEFAULT 15000
-#define CTL_OPERANDS_MAX 1000 /* the kept reports of several nodes */
+#define CTL_OPERANDS_MAX (NODES_MAX * 2 * SERVICES_MAX) /* the kept reports of every node */
 
 enum ctl_exit {
     CTL_OK = 0,

@@ -37,7 +37,7 @@ static bool has_word(const char *line, const char *key, const char *word)
 /* `field` is a word or a number; null counts as 0. */
 static bool has_field(const char *line, const char *key, const struct json_t *o, const char *field)
 {
-    return has_word(line, key, ctl_word_or(o, field, ctl_format("%" PRId64, ctl_number(o, field, 0)).text));
+    return has_word(line, key, ctl_word_or(o, field, ctl_digits(o, field).text));
 }
 
 /* What follows `text` at the start of `chained`; NULL: it does not stand there. The chain has a `?` for each byte that is not ASCII; the record may have a blank. */

@@ -208,8 +208,7 @@ void ctl_report_proofs(struct ctl_page *page, const struct json_t *record)
 
     if (!moved(record))
         return;
-    ctl_page_fact(page, "epoch", "%" PRId64 " -> %" PRId64, ctl_number(o, "old_epoch", 0),
-                  ctl_number(o, "new_epoch", 0));
+    ctl_page_fact(page, "epoch", "%s -> %s", ctl_digits(o, "old_epoch").text, ctl_digits(o, "new_epoch").text);
     ctl_page_fact(page, "proof", "%s took no more writes: %s (%s)", ctl_word(o, "from"), ctl_word(record, "proof"),
                   ctl_word(o, "certificate"));
     for (size_t i = 0; i < json_item_count(steps); i++) {

@@ -237,20 +237,18 @@ static size_t hook_seats(void *ctx, struct api_seat *out, size_t capacity)
     return 3;
 }
 
+#define SEEN (&(struct serving_seen){ .current_us = child.mode == FIXTURE_NO_LEADER ? -1 : 0 })
+
 static void hook_promises(void *ctx, service_id service, struct api_promises *out)
 {
-    struct serving_seen seen = { .current_us = child.mode == FIXTURE_NO_LEADER ? -1 : 0 };
-
     (void)ctx;
-    out->serving = serving_now(&hook_state(NULL)->services[service], &seen, 0);
+    out->serving = serving_now(&hook_state(NULL)->services[service], SEEN, 0);
 }
 
 static bool hook_place_known(void *ctx, service_id service)
 {
-    struct serving_seen seen = { .current_us = child.mode == FIXTURE_NO_LEADER ? -1 : 0 };
-
     (void)ctx;
-    return serving_place_known(&hook_state(NULL)->services[service], &seen, 0);
+    return serving_place_known(&hook_state(NULL)->services[service], SEEN, 0);
 }
 
 static void hook_submit(void *ctx, const struct command *command, unsigned deadline_ms, submitted_cb done,
@@ -409,7 +407,7 @@ static void finish_steps(void)
         text_set(c->step_result.result.detail, DETAIL_MAX_BYTES, "%s by the fixture", run->name);
         c->step_result.result.position = (struct position){ .known = true, .lsn = 0x3000060 };
         /* site-a stays on the timeline that it began with. */
-        c->step_result.result.position.timeline = run->site == 0 ? 1 : (uint32_t)lease->epoch;
+        c->step_result.result.position.timeline = run->site == 0 ? 1 : (uint32_t)(lease->epoch % 1000);
         c->step_result.result.instance_count = lease->instance_count;
         memcpy(c->step_result.result.instances, lease->instances, sizeof lease->instances);
         apply(c);
@@ -472,6 +470,7 @@ static int child_main(enum fixture_mode mode, const char *certificate)
     leader_init(&child.leader, 3, 250, TICK_MS);
     leader_begin(&child.leader, 7, false, clock_now_us());
     make_cluster();
+    child.state->epoch_counter = mode == FIXTURE_RECOVERED ? UINT64_C(200000000000000) : 0;
     if (mode != FIXTURE_EMPTY)
         make_service(mode == FIXTURE_PROPOSE ? MODE_PROPOSE : MODE_AUTO);
     for (node_id node = 1; mode == FIXTURE_PROPOSE && node <= 3; node++)

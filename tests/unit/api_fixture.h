@@ -27,7 +27,8 @@ enum fixture_mode {
     FIXTURE_LAGGING,   /* READY, at a follower that applies what was answered 200 ms later */
     FIXTURE_BUSY,      /* READY; after a pause so much happens that all earlier events and incidents are forgotten */
     FIXTURE_UNHEEDING, /* READY, but Raft keeps every vote; in a pause the guard waits for a standby, and stays open after it */
-    FIXTURE_BEHIND, /* READY, at a follower that never applies what was answered */
+    FIXTURE_RECOVERED, /* READY, with the epochs of a third generation */
+    FIXTURE_BEHIND,    /* READY, at a follower that never applies what was answered */
 };
 
 struct api_fixture {

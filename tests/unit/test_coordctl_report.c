@@ -401,6 +401,17 @@ TEST(a_reason_beyond_ascii_matches_its_link)
     assert_int_equal(verify("report"), 0);
 }
 
+TEST(the_high_epochs_after_a_recovery_are_shown_and_match_their_link)
+{
+    api_fixture_begin_port(FIXTURE_RECOVERED, "node");
+    assert_int_equal(run("promote", "site-b"), 0);
+    assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
+    assert_int_equal(run("report", id, "--format", "html"), 0);
+    assert_says(out, "200000000000001 -&gt; 200000000000002");
+    write_file("report", out);
+    assert_int_equal(verify("report"), 0);
+}
+
 TEST(the_end_of_a_lease_that_was_not_enforced_is_not_taken_for_the_start_of_the_outage)
 {
     make_page("{\"recovery_ms\":9000,\"objective\":{\"recovery_ms\":1000},\"operation\":{\"past_no_return\":true}}");
