@@ -159,9 +159,9 @@ static int quarantine(const struct node_config *config)
     (void)printf(
         "the log of node %s (id %" PRIu64 ") is now %s\n"
         "This id cannot be used again: the node may have lost entries that it acknowledged. At a running node, type:\n"
-        "  coordctl members remove %s\n"
+        "  coordctl members remove %" PRIu64 "\n" /* by then the name may be its successor's */
         "  coordctl members add %s --site %s --address %s%s   (prints the new id and what to do here)\n",
-        config->node, identity.id, moved_to, config->node, config->node, config->site, config_own(config)->address,
+        config->node, identity.id, moved_to, identity.id, config->node, config->site, config_own(config)->address,
         config->witness ? " --witness" : "");
     return EXIT_SUCCESS;
 }

@@ -2,6 +2,7 @@
 #include "core/fsm_internal.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/shape.h"
 #include "base/text.h"
@@ -49,6 +50,21 @@ static site_id site_for(const struct state *s, const char *name)
     return site;
 }
 
+/* Drills and events keep only a site's number, and would name the next site in its slot. No incident names the site any more, so the nodes have kept those reports. */
+static void forget_site(struct state *s, site_id site)
+{
+    for (unsigned i = 0; i < s->service_end; i++) {
+        struct drill *drills[] = { &s->services[i].drill, &s->services[i].earlier_drill };
+
+        for (unsigned k = 0; k < 2; k++)
+            if (drills[k]->id != 0 && (drills[k]->home == site || drills[k]->away == site))
+                memset(drills[k], 0, sizeof *drills[k]);
+    }
+    for (unsigned i = 0; i < EVENTS_MAX; i++)
+        if (s->events.slots[i].number != 0 && s->events.slots[i].site == site)
+            s->events.slots[i].site = SITE_NONE;
+}
+
 static struct member *free_member(struct state *s)
 {
     for (unsigned i = 0; i < NODES_MAX; i++)
@@ -69,8 +85,9 @@ static bool add_refused(const struct state *s, const struct command_member_add *
 
         if (m->id == 0 || (!text_equal(m->name, in->name) && !text_equal(m->address, in->address)))
             continue;
-        fsm_refuse(o, "node %s (id %" PRIu64 ", %s) has that name or address: coordctl members remove %s first",
-                   m->name, m->id, m->address, m->name);
+        fsm_refuse(o,
+                   "node %s (id %" PRIu64 ", %s) has that name or address: coordctl members remove %" PRIu64 " first",
+                   m->name, m->id, m->address, m->id);
         return true;
     }
     return false;
@@ -90,9 +107,14 @@ void fsm_member_add(struct state *s, const struct command *c, struct outcome *o)
     }
     site = site_for(s, in->site);
     if (site == SITE_NONE) {
-        fsm_refuse(o, "the cluster has %d sites, which is the most, and %s is none of them", SITES_MAX, in->site);
+        fsm_refuse(o,
+                   "the cluster knows %d sites, which is the most, and %s is none of them; a retired site counts while "
+                   "coordctl incidents names it, and its name can be used again",
+                   SITES_MAX, in->site);
         return;
     }
+    if (!text_equal(s->sites[site].name, in->site))
+        forget_site(s, site);
     text_set(s->sites[site].name, NAME_MAX_BYTES, "%s", in->site);
     *m = (struct member){
         .id = s->next_member_id++, .site = site, .witness = in->witness, .voter = in->voter, .joining = true

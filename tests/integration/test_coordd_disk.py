@@ -67,7 +67,7 @@ cluster:
         self.refused(3, str(metadata), "term and vote", "coordd quarantine")
         done = self.coordd("quarantine")
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn("coordctl members remove a1", done.stdout)
+        self.assertIn("coordctl members remove 1\n", done.stdout)
         self.assertIn('coordctl members add a1 --site site-a --address 127.93.4.1:7400', done.stdout)
         aside = list(self.data.glob("quarantine-*"))
         self.assertEqual(len(aside), 1)

@@ -52,7 +52,7 @@ TEST(an_added_node_gets_an_id_and_the_commands_to_type)
     assert_string_equal(json_look_text(member("d1"), "role"), "joining");
     assert_int_equal(call("POST", "/v1/members", "{\"name\":\"d1\",\"site\":\"site-d\",\"address\":\"10.0.0.5:7400\"}"),
                      409);
-    assert_says(answer_text("message"), "coordctl members remove d1");
+    assert_says(answer_text("message"), "coordctl members remove 4 first");
     assert_int_equal(call("POST", "/v1/members/d1/demote", NULL), 200);
     assert_int_equal(call("POST", "/v1/members/d1/promote", NULL), 200);
     assert_int_equal(call("POST", "/v1/members/d1/remove", NULL), 200);

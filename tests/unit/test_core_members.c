@@ -99,7 +99,7 @@ TEST_ON(a_new_site_is_made_and_an_unused_one_gives_its_place, struct core *k)
 TEST_ON(a_name_or_address_that_is_taken_is_refused, struct core *k)
 {
     assert_refused(add(k, "a1", "site-d", "10.0.0.4:7400"), k);
-    core_expect_reason(k, "coordctl members remove a1");
+    core_expect_reason(k, "coordctl members remove 11 first");
     assert_accepted(add(k, "d1", "site-d", "10.0.0.4:7400"), k);
     assert_refused(add(k, "d2", "site-d", "10.0.0.4:7400"), k);
     assert_refused(add(k, "", "site-d", "10.0.0.5:7400"), k);
@@ -118,6 +118,30 @@ TEST_ON(the_cluster_has_a_most, struct core *k)
         assert_accepted(add(k, name, "site-c", address), k);
     }
     assert_refused(add(k, "one-more", "site-c", "one-more:7400"), k);
+}
+
+TEST_ON(a_new_site_inherits_no_drill_and_no_event_with_the_slot_of_a_retired_one, struct core *k)
+{
+    const site_id retired = 3;
+    struct event *added;
+
+    assert_accepted(add(k, "d1", "site-d", "d1:7400"), k);
+    added = &k->state.events.slots[k->state.events.last_number % EVENTS_MAX];
+    assert_accepted(add(k, "e1", "site-e", "e1:7400"), k);
+    assert_accepted(add(k, "f1", "site-f", "f1:7400"), k);
+    assert_refused(add(k, "g1", "site-g", "g1:7400"), k);
+    core_expect_reason(k, "its name can be used again");
+    core_app(k)->drill = (struct drill){ .id = 2, .phase = DRILL_FAILED, .away = retired, .owes_teardown = true };
+    core_app(k)->earlier_drill = (struct drill){ .id = 1, .phase = DRILL_PASSED, .away = B };
+    assert_accepted(leave(k, NODE_C + 1, 0), k);
+    assert_accepted(add(k, "d2", "site-d", "d2:7400"), k);
+    assert_true(core_app(k)->drill.id == 2 && added->site == retired);
+    assert_accepted(leave(k, NODE_C + 4, 0), k);
+    assert_accepted(add(k, "g1", "site-g", "g1:7400"), k);
+    assert_int_equal(state_site(&k->state, "site-g"), retired);
+    assert_true(core_app(k)->drill.id == 0 && !core_app(k)->drill.owes_teardown);
+    assert_int_equal(core_app(k)->earlier_drill.id, 1);
+    assert_int_equal(added->site, SITE_NONE);
 }
 
 TEST_ON(the_place_of_one_that_left_knows_nothing_of_it, struct core *k)
