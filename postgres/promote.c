@@ -58,6 +58,8 @@ const char *const promote_flaw_sql =
     " WHEN current_setting('restore_command') ~ '(^|[ /])(ssh |(scp|rsync) .*\\w:)'"
     "  AND current_setting('restore_command') !~ '\\|\\| *(exit [0-9]+|false) *$'"
     "  THEN 'PostgreSQL stops when ssh cannot reach the archive (exit code 255); end restore_command with || exit 1'"
+    " WHEN current_setting('recovery_end_command') !~ '^$|\\|\\| *(exit [01]|true|false) *$'"
+    "  THEN 'a promotion fails if recovery_end_command is not found, or its ssh fails; end it with || true'"
     " WHEN has_database_privilege('public', current_database(), 'CONNECT')"
     "  THEN format('any client could lock the catalogs of database %s; keep clients out of it, as setup.sql does',"
     "  current_database()) END," LOCALES_SQL ","

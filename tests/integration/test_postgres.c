@@ -373,28 +373,32 @@ TEST(commits_that_would_wait_for_the_replay_are_found_at_the_primary)
     assert_string_equal(names_flaw_after("ALTER ROLE replicator RESET synchronous_commit"), "");
 }
 
-static void expect_restore_flaw(const char *command, const char *flaw)
+static void expect_flaw(const char *setting, const char *command, const char *flaw)
 {
     char sql[200];
 
-    (void)snprintf(sql, sizeof sql, "ALTER SYSTEM SET restore_command = '%s'", command);
+    (void)snprintf(sql, sizeof sql, "ALTER SYSTEM SET %s = '%s'", setting, command);
     (void)pg_server_sql(&standby, sql);
     (void)pg_server_sql(&standby, "SELECT pg_reload_conf()");
-    pg_server_await(&standby, "SHOW restore_command", command);
+    (void)snprintf(sql, sizeof sql, "SHOW %s", setting);
+    pg_server_await(&standby, sql, command);
     if (flaw[0] != '\0')
         assert_says(flaw_of(&standby), flaw);
     else
         assert_string_equal(flaw_of(&standby), "");
 }
 
-TEST(a_restore_command_that_would_spoil_a_promotion_is_found)
+TEST(a_command_of_recovery_that_would_spoil_a_promotion_is_found)
 {
-    expect_restore_flaw("false barman-wal-restore --partial %f %p", "loses writes");
-    expect_restore_flaw("false scp a:wal/%f %p", "|| exit 1");
-    expect_restore_flaw("false scp a:wal/%f %p || exit 1", "");
-    expect_restore_flaw("false rsync --partial /mnt/.ssh/%f %p", "");
-    expect_restore_flaw("false cp /mnt/%f %p || false ssh a cat %f", "|| exit 1");
-    expect_restore_flaw("", "");
+    expect_flaw("restore_command", "false barman-wal-restore --partial %f %p", "loses writes");
+    expect_flaw("restore_command", "false scp a:wal/%f %p", "|| exit 1");
+    expect_flaw("restore_command", "false scp a:wal/%f %p || exit 1", "");
+    expect_flaw("restore_command", "false rsync --partial /mnt/.ssh/%f %p", "");
+    expect_flaw("restore_command", "false cp /mnt/%f %p || false ssh a cat %f", "|| exit 1");
+    expect_flaw("restore_command", "", "");
+    expect_flaw("recovery_end_command", "ssh old touch moved", "end it with || true");
+    expect_flaw("recovery_end_command", "ssh old touch moved || true", "");
+    expect_flaw("recovery_end_command", "", "");
 }
 
 /* The standby answers as if it were of another version, and synchronized slots. A function of the same name comes first in the search path. */
