@@ -231,7 +231,7 @@ stop_server() {
     stopped_start=$(last_start "$data")
     end_orphans
     # wal_keep_size keeps our own checkpoints from removing WAL that pg_rewind has to read.
-    settings+=(-c statement_timeout=0 -c wal_keep_size=1TB -c lc_messages=C -c log_min_messages=error -c 'search_path=pg_catalog,pg_temp' -c default_transaction_read_only=off)
+    settings+=(-c statement_timeout=0 -c temp_file_limit=-1 -c wal_keep_size=1TB -c lc_messages=C -c log_min_messages=error -c 'search_path=pg_catalog,pg_temp' -c default_transaction_read_only=off)
     # The saved rows must read back as they were. SQL_ASCII leaves them in their database's encoding.
     settings+=(-c standard_conforming_strings=on -c client_encoding=SQL_ASCII -c DateStyle=ISO -c IntervalStyle=postgres -c extra_float_digits=3)
     [ "$(<"$data/PG_VERSION")" -lt 17 ] || settings+=(-c transaction_timeout=0)
@@ -928,7 +928,7 @@ kept=
 ! has_more_than_was_saved "$save" || kept=$save.directory
 [ -f "$save/ledger" ] || save=           # unless that run failed, and a person has done the rest
 said=$([ -z "$save" ] || head -1 "$save/ledger")
-[ -z "$save" ] || [ -s "$save/transactions" ] || { rm -rf "$save"; said=${said%%: see *}; }
+[[ $said != '0 transactions '* ]] || { rm -rf "$save"; said=${said%%: see *}; }
 ! mountpoint -q --nofollow "$written/pg_wal" || fail "it streams, but a volume is still mounted at $written/pg_wal: unmount it there"
 [ -z "$kept" ] || { mkdir -p "$lost"; mv -T --backup=numbered "$begun" "$kept"; said+="${said:+; }this primary lacks older writes, too: their WAL is in $kept, with all else that is left of the old directory"; }
 rm -rf "$begun"

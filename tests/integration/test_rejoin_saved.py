@@ -167,7 +167,7 @@ class SavedTest(Pair):
             self.assertIn("€,2026-03-04 17:30:00+05:30,0.30000000000000004", self.saved(f"tenant_*.{oid}-*.csv"))
 
     def test_odd_settings_and_databases(self):
-        self.old.configure({"standard_conforming_strings": "off"})
+        self.old.configure({"standard_conforming_strings": "off", "temp_file_limit": "0", "work_mem": "64kB"})
         for name in ("tables", "invalid"):
             self.old.sql(f"CREATE DATABASE {name}")
 
@@ -175,6 +175,7 @@ class SavedTest(Pair):
             for name in ("tables", "invalid"):
                 with contextlib.closing(self.old.connect(dbname=name)) as connection:
                     connection.cursor().execute("CREATE TABLE t AS SELECT 77 id")
+            self.old.sql("CREATE TABLE bulk AS SELECT generate_series(1, 2000) id, repeat('x', 100) filler")
             self.old.sql("UPDATE pg_database SET datconnlimit = -2 WHERE datname = 'invalid'")  # as an interrupted DROP leaves it
         self.part(also=write)
         done = self.rejoin()
