@@ -9,6 +9,7 @@ action='' kubeconfig='' namespace='' pod='' power_timeout=40
 fail() { echo "$*" >&2; exit 1; }
 kube() { kubectl --kubeconfig="$kubeconfig" --namespace="$namespace" --request-timeout=10s "$@"; }
 hold() { kube patch "pod/$pod" -p "{\"metadata\": {\"finalizers\": [\"$finalizer\"]}}" "$@"; }
+delete() { kube delete "pod/$pod" --grace-period=1 --wait=false "$@"; }
 
 look() {
     local seen
@@ -40,13 +41,15 @@ status)
     for verb in patch delete; do
         kube auth can-i --quiet $verb "pod/$pod" || fail "this account may not $verb pod $pod"
     done
-    hold --dry-run=server >/dev/null # an admission webhook may refuse it
+    # An admission webhook may refuse either.
+    hold --dry-run=server >/dev/null
+    delete --dry-run=server >/dev/null
     echo "Status: ON"
     ;;
 off)
     # A pod that is being deleted takes no new finalizer: its end may then be missed, and proves nothing.
     hold
-    kube delete "pod/$pod" --grace-period=1 --wait=false
+    delete
     look
     until is_off; do
         ((SECONDS < power_timeout)) || fail "the kubelet of $node has not reported the end of pod $pod"

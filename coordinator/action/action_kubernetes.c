@@ -32,13 +32,22 @@ struct cluster {
 };
 _Static_assert(sizeof(struct cluster) <= ALLOWED_ITEM_MAX_BYTES, "a cluster fits an item of its list");
 
+/* kubectl splits KUBECONFIG at each colon, and ignores the parts that it does not find. */
+static bool is_kubeconfig(const char *text)
+{
+    return shape_is_path(text) && strchr(text, ':') == NULL;
+}
+
+static const struct shape shape_kubeconfig = { is_kubeconfig, "an absolute path without ':'" };
+
 static const struct field cluster_fields[] = {
     FIELD(cluster, name, "name", TEXT, .required = true, .shape = &shape_name, .example = "production",
           .help = "The name by which `cluster` in the services file refers to this Kubernetes cluster."),
     FIELD(cluster, kubectl, "kubectl", TEXT, .shape = &shape_path, .fallback = "/usr/bin/kubectl",
           .help = "Kubernetes' own client on this host, 1.20 or newer. Version 1.20, which Debian 12 has, cannot build "
                   "a kustomization that lists a folder under `resources`."),
-    FIELD(cluster, config, "config", TEXT, .required = true, .shape = &shape_path, .example = "/etc/coord/kubeconfig",
+    FIELD(cluster, config, "config", TEXT, .required = true, .shape = &shape_kubeconfig,
+          .example = "/etc/coord/kubeconfig",
           .help = "A kubeconfig that coordd's user can read. It names this site's cluster and the account that coord "
                   "uses there. The account needs only the rights that the steps need."),
     FIELD(cluster, manifests, "manifests", TEXT, .shape = &shape_path, .example = "/srv/manifests",
@@ -230,9 +239,14 @@ static void words_for_restart(const struct attempt *a, struct allowed_program *o
 }
 
 /* `rollout status` is content with a StatefulSet that should have no pods and has them all. With a timeout, `scale` waits until they are gone. */
+static bool waits_by_scale(const struct kubernetes_keys *keys, const char *workload)
+{
+    return keys->stop && strncmp(workload, "statefulset/", 12) == 0;
+}
+
 static void words_for_rollout(const struct kubernetes_keys *keys, const char *workload, struct allowed_program *out)
 {
-    if (keys->stop && strncmp(workload, "statefulset/", 12) == 0) {
+    if (waits_by_scale(keys, workload)) {
         deploy_word(out, "scale");
         deploy_word(out, "--replicas=0");
         deploy_word(out, "--timeout=24h"); /* the step's deadline comes first */
@@ -291,15 +305,13 @@ static void words_for_read(const struct attempt *a, const struct cluster *cluste
         deploy_word(out, "%s", keys->wait);
 }
 
-static bool words_for_right(const char *verb, const char *workload, struct kubernetes_step *k,
+static bool words_for_right(const char *verb, bool scales, const char *workload, struct kubernetes_step *k,
                             struct allowed_program *out)
 {
-    bool scales = text_equal(verb, "scale");
-
-    text_set(k->right, sizeof k->right, "%s %s", verb, workload);
+    text_set(k->right, sizeof k->right, "%s %s%s", verb, scales ? "the scale of " : "", workload);
     deploy_word(out, "auth");
     deploy_word(out, "can-i");
-    deploy_word(out, "%s", scales ? "patch" : verb);
+    deploy_word(out, "%s", verb);
     deploy_word(out, "%s", workload);
     if (scales)
         deploy_word(out, "--subresource=scale");
@@ -329,11 +341,13 @@ static bool words_for_check(const struct attempt *a, unsigned place, struct allo
         if (i > 0 && keys->workloads[i][0] == keys->workloads[i - 1][0])
             continue;
         if (place-- == 0)
-            return words_for_right("watch", keys->workloads[i], k, out);
+            return words_for_right("watch", false, keys->workloads[i], k, out);
         if ((keys->replicas > 0 || keys->stop) && place-- == 0)
-            return words_for_right("scale", keys->workloads[i], k, out);
+            return words_for_right("patch", true, keys->workloads[i], k, out);
+        if (waits_by_scale(keys, keys->workloads[i]) && place-- == 0)
+            return words_for_right("get", true, keys->workloads[i], k, out);
         if (keys->restart && place-- == 0)
-            return words_for_right("patch", keys->workloads[i], k, out);
+            return words_for_right("patch", false, keys->workloads[i], k, out);
     }
     return false;
 }

@@ -125,12 +125,14 @@ class Pod(Agent):
         cluster.ask("PATCH", f"{RBAC}/clusterroles/coord", {"rules": rules})
         self.assertEqual(self.agent("status"), (0, machine + "Status: ON\n"))
         hooks = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
-        cluster.ask("POST", hooks, {"metadata": {"name": "down"}, "webhooks": [{
-            "name": "down.example.org", "clientConfig": {"url": "https://127.0.0.1:1"}, "sideEffects": "None", "admissionReviewVersions": ["v1"],
-            "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["pods"]}]}]})
-        self.assertTrue(any("failed calling webhook" in self.agent("status")[1] for _ in range(20)))  # the server learns of it a moment later
-        cluster.ask("DELETE", f"{hooks}/down")
-        self.assertTrue(any(self.agent("status")[0] == 0 for _ in range(20)))
+        for operation in ("UPDATE", "DELETE"):
+            cluster.ask("POST", hooks, {"metadata": {"name": "down"}, "webhooks": [{
+                "name": "down.example.org", "clientConfig": {"url": "https://127.0.0.1:1"}, "sideEffects": "None", "admissionReviewVersions": ["v1"],
+                "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": [operation], "resources": ["pods"]}]}]})
+            self.assertTrue(any("failed calling webhook" in self.agent("status")[1] for _ in range(20)))  # the server learns of it a moment later
+            cluster.ask("DELETE", f"{hooks}/down")
+            self.assertTrue(any(self.agent("status")[0] == 0 for _ in range(20)))
+        self.assertNotIn("deletionTimestamp", cluster.get("other", "pods", "db-0")["metadata"])
         self.assertIn("the kubelet of db has not reported the end", self.agent("off")[1])
         self.assertIn("deletionTimestamp", cluster.get("other", "pods", "db-0")["metadata"])
         cluster.ask("DELETE", f"{PODS}/db-0", {"gracePeriodSeconds": 0})

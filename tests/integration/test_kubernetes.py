@@ -185,7 +185,9 @@ class Kubernetes(unittest.TestCase):
         step = {"apply": "worker.yaml", "workloads": ["deployment/worker", "statefulset/queue"]}
         self.cluster.deny("patch", "statefulsets/scale")
         self.assertTrue(self.do(**step)[0])
-        self.assertIn("account may not scale statefulset/queue: ", self.do(**step, replicas=2)[1])
+        self.assertIn("account may not patch the scale of statefulset/queue: ", self.do(**step, replicas=2)[1])
+        self.cluster.deny("get", "statefulsets/scale")
+        self.assertIn("account may not get the scale of statefulset/queue: ", self.do(**step, stop=True)[1])
         self.cluster.deny("patch", "statefulsets")
         self.assertIn("account may not patch statefulset/queue: ", self.do(**step, restart=True)[1])
         self.cluster.deny("watch", "deployments")

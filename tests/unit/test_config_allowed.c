@@ -82,7 +82,9 @@ TEST(the_clusters_of_a_host_have_a_kubeconfig)
     assert_string_equal(cluster, "{\"name\": \"dr\", \"kubectl\": \"/usr/bin/kubectl\", \"config\": \"/etc/dr\", "
                                  "\"manifests\": \"/srv/manifests\"}");
     expect(HEAD "kubernetes:\n  - { name: dr, config: dr }\n",
-           "8:25: key 'config': expected an absolute path, got 'dr'\n");
+           "8:25: key 'config': expected an absolute path without ':', got 'dr'\n");
+    expect(HEAD "kubernetes:\n  - { name: dr, config: '/eks:dr' }\n",
+           "8:25: key 'config': expected an absolute path without ':', got '/eks:dr'\n");
     expect(HEAD "kubernetes:\n  - { name: dr, config: /etc/a }\n  - { name: dr, config: /etc/b }\n",
            "9:13: cluster 'dr' stands twice under kubernetes\n");
 }
