@@ -8,6 +8,7 @@
 #include "config/services.h"
 #include "io/address.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -455,6 +456,8 @@ static enum status plan_step(struct plan *p, const struct service_config *servic
         if (i > 0)
             text_set(t.word, sizeof t.word, "%s_%u", step->name, i + 1);
         text_set(t.name, sizeof t.name, "%.*s", (int)dns_name_length(name), name);
+        for (char *c = t.name; *c != '\0'; c++) /* as Route 53 lists it: the script's queries compare exactly */
+            *c = (char)tolower((unsigned char)*c);
         if (action == &action_route53_sets)
             plan_sets(p, &t);
         else

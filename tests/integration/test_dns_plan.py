@@ -73,7 +73,7 @@ class DnsPlan(support.LabTest):
         return answer(copy, SERVICE_NAME, "A", share)
 
     def test_what_is_planned_follows_whoever_speaks(self):
-        self.apply(self.lab.dns.step.replace(HOME, f"{HOME}, also: [ home.api.{ZONE} ]"))
+        self.apply(self.lab.dns.step.replace(HOME, f"{HOME.replace('app', 'App')}, also: [ home.api.{ZONE} ]"))
         checks, records = self.plan()
         six = {"Name": SERVICE_NAME, "Type": "AAAA", "TTL": 1, "ResourceRecords": [{"Value": "2001:db8::1"}]}
         changes = json.dumps({"Changes": [{"Action": "CREATE", "ResourceRecordSet": six}]})
