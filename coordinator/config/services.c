@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "core/drill.h"
 #include "core/outage.h"
+#include "core/plan.h"
 #include "core/stand_down.h"
 
 #include <stdio.h>
@@ -250,10 +251,25 @@ static void check_stand_down(const struct reading *r, const struct service_confi
         yaml_error(r->y, runbook, "runbook '%s' is part of a drill: name another one", runbook);
 }
 
+/* `coordctl skip` would skip both removals. */
+static void check_removals(const struct reading *r, const struct runbook *test)
+{
+    for (uint8_t i = 0; test != NULL && i < test->step_count; i++)
+        for (uint8_t k = 0; k < i; k++) {
+            const char *name = test->steps[i].name, *other = test->steps[k].name;
+
+            if (!text_equal(name, other) && strncmp(name, other, PLAN_REMOVAL_LETTERS) == 0)
+                yaml_error(r->y, name,
+                           "steps '%s' and '%s' must differ in their first %d letters, which name their removals",
+                           other, name, PLAN_REMOVAL_LETTERS);
+        }
+}
+
 static void check_runbooks(const struct reading *r, struct service_config *c)
 {
     check_stand_down(r, c, c->on_abort);
     check_stand_down(r, c, c->on_leave);
+    check_removals(r, service_config_runbook(c, drill_part_word(PART_ISOLATED)));
     if (service_config_runbook_steps(c) > RUNBOOK_STEPS_MAX)
         yaml_error(r->y, c->runbooks[0].name, "the runbooks have %u steps together, and %d fit: join some in a program",
                    service_config_runbook_steps(c), RUNBOOK_STEPS_MAX);

@@ -279,8 +279,7 @@ static void add_removals(const struct service_config *config, struct operation *
 
         run->takeover = (uint8_t)(first_place(config, test) + i);
         /* A long name is cut without a mark: `coordctl skip` takes only names. */
-        text_set(run->name, sizeof run->name, "remove_%.*s", (int)(sizeof run->name - sizeof "remove_"),
-                 test->steps[i].name);
+        text_set(run->name, sizeof run->name, "remove_%.*s", PLAN_REMOVAL_LETTERS, test->steps[i].name);
     }
     (void)operation_add_run(op, STEP_DROP_CLONE, op->to);
 }

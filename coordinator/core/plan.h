@@ -6,7 +6,9 @@
 
 #define PLAN_AGENT_CALL_MS 60000u      /* for each of the three calls of a fence agent */
 #define PLAN_SILENT_TAKEOVER_MS 15000u /* an action whose node is out of contact for so long counts as failed */
-#define PLAN_CHECK_MS 15000            /* for the check of one step or receiver */
+#define PLAN_REMOVAL_LETTERS                                                                                           \
+    ((int)(NAME_MAX_BYTES - sizeof "remove_")) /* of a drill's step, in the name of its removal */
+#define PLAN_CHECK_MS 15000                    /* for the check of one step or receiver */
 
 enum plan_way { PLAN_WAY_ABORT, PLAN_WAY_FENCED, PLAN_WAY_SKIP, PLAN_WAY_ABORT_OR_SKIP, PLAN_WAY_ELSEWHERE };
 

@@ -549,6 +549,18 @@ static void expect_of_drill(const char *runbook, const char *step, const char *m
         assert_string_equal(said, mistake);
 }
 
+TEST(each_removal_of_a_drill_has_a_name_of_its_own)
+{
+#define WAITS "action: wait, with: { for: 1s }"
+    expect_of_drill("drill-isolated",
+                    WAITS " }, { step: start-the-application-in-eu, " WAITS
+                          " }, { step: start-the-application-in-us, " WAITS,
+                    "must differ in their first 24 letters");
+    expect_of_drill("drill-isolated",
+                    WAITS " }, { step: start-the-application-at, " WAITS " }, { step: start-the-application-a, " WAITS,
+                    "");
+}
+
 TEST(a_drill_may_not_name_what_any_service_uses)
 {
     expect_of_drill("drill-isolated", "action: route53_sets, with: { zone: Z1, name: drill.example.test }",
