@@ -234,6 +234,8 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
     memset(out, 0, sizeof *out);
     if (host.health == API_CRITICAL || node.distrusted != NULL) /* an old warning must not hide these */
         take(out, host.summary);
+    if (node.behind) /* its vote may be needed, and it starts no step before it has caught up */
+        take(out, "it is behind the leader, and a failover may have to wait for it: check its disk and its network");
     find_lacks(&node, &found);
     take(out, found.first.summary);
     for (unsigned i = 0; i < found.s->service_end; i++) {
@@ -242,7 +244,7 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
         if (!found.s->services[i].present)
             continue;
         now = api_promises_of(api, (service_id)i);
-        out->services[i] = found.services[i] || node.distrusted != NULL || now.trouble[0] != '\0';
+        out->services[i] = found.services[i] || node.distrusted != NULL || node.behind || now.trouble[0] != '\0';
         take(out, now.trouble);
         take(&remark, now.remark);
         if (api_judge_standby_names(&now, &judgement)) {

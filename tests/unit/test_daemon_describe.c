@@ -346,3 +346,14 @@ TEST(a_missing_authority_is_a_warning_about_every_service)
     tell_others(&told);
     assert_true(told.services[0]);
 }
+
+TEST(a_node_that_is_behind_warns_the_others_about_every_service)
+{
+    struct api_trouble told;
+
+    host = (struct api_node){ .behind = true };
+    service_trouble = "";
+    tell_others(&told);
+    assert_true(told.services[0]);
+    assert_says(told.text, "behind the leader");
+}
