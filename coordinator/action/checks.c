@@ -114,7 +114,8 @@ static bool names_alike(const struct service *svc, const struct receiver *r)
     int place = svc->present ? service_config_receiver(&svc->config, r->to) : -1;
     const struct receiver *its = place >= 0 ? &svc->config.notify[place].receiver : NULL;
 
-    return its != NULL && its->kind == r->kind && (its->recipient_count > 0) == (r->recipient_count > 0);
+    return its != NULL && its->kind == r->kind && text_equal(its->from, r->from) &&
+           (its->recipient_count > 0) == (r->recipient_count > 0);
 }
 
 /* Statuspage allows one request a second. So of the services that use a receiver in the same way only the first checks it. */

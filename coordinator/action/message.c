@@ -55,11 +55,16 @@ static void destroy(struct message_sending *m)
     free(m);
 }
 
-/* For a check any answer is enough, except that Statuspage refuses the key or does not know the page. */
+static bool is_throttle(int code)
+{
+    return code == 429 || code == 420; /* the second is Statuspage's */
+}
+
+/* For a check any answer is enough, except one of Statuspage that every message would get: a redirect, a wrong key or page. */
 static bool is_refusal(const struct message *message, int code)
 {
     if (message->only_checks)
-        return message->receiver.kind == RECEIVER_STATUSPAGE && code >= 401 && code <= 404;
+        return message->receiver.kind == RECEIVER_STATUSPAGE && code >= 300 && code < 500 && !is_throttle(code);
     return code / 100 != 2;
 }
 
@@ -70,8 +75,7 @@ static void on_answer(void *ctx, const struct http_response *response, const str
     struct error refused = ERROR_NONE;
     message_cb done = m->done;
     void *done_ctx = m->ctx;
-    bool throttled =
-        err == NULL && (response->status_code == 429 || response->status_code == 420); /* the second is Statuspage's */
+    bool throttled = err == NULL && is_throttle(response->status_code);
     struct message_result result = { response != NULL ? response->left_out : "", throttled ? THROTTLED_MS : 0 };
 
     if (throttled && response->retry_after_ms > result.rest_ms)
@@ -212,12 +216,14 @@ static void on_unresolved(void *ctx, const struct http_response *response, const
     }
     if (list == NULL || m->cancelled)
         error_set(&failed, STATUS_FAILED, "%s", m->cancelled ? "canceled" : "its list of incidents is no JSON");
-    if (failed.status == STATUS_OK && id == NULL && json_item_count(list) == INCIDENTS_PER_PAGE)
-        ask_next_page(m, on_unresolved);
-    else if (failed.status == STATUS_OK && id == NULL && m->message.resolves && m->page > 1 && !m->reads_again)
-        read_again(m);
-    else if (failed.status != STATUS_OK || (id == NULL && m->message.resolves))
+    if (failed.status != STATUS_OK || m->message.only_checks)
         on_answer(m, response, error_or_null(&failed));
+    else if (id == NULL && json_item_count(list) == INCIDENTS_PER_PAGE)
+        ask_next_page(m, on_unresolved);
+    else if (id == NULL && m->message.resolves && m->page > 1 && !m->reads_again)
+        read_again(m);
+    else if (id == NULL && m->message.resolves)
+        on_answer(m, response, NULL);
     else
         write_incident(m, id);
     json_free(list);
@@ -288,7 +294,7 @@ struct message_sending *message_begin(struct http_client *http, const struct all
         return NULL;
     }
     if (message->receiver.kind == RECEIVER_STATUSPAGE)
-        ask_next_page(m, message->only_checks ? on_answer : on_unresolved);
+        ask_next_page(m, on_unresolved);
     else if (message->only_checks && message->receiver.recipient_count == 0)
         ask(m, "HEAD", "", NULL, on_answer);
     else if (message->receiver.kind == RECEIVER_PAGERDUTY)

@@ -24,6 +24,7 @@ class Receivers(ThreadingHTTPServer):
         self.pagerduty_is_down = False
         self.hangs_up = 0  # so many POSTs are taken and not answered
         self.throttles = 0  # so many requests
+        self.proxy_says: tuple[int, bytes] | None = None  # in place of every answer
         self.after_a_page = lambda: None
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -50,7 +51,7 @@ class Handler(BaseHTTPRequestHandler):
             self.server.hangs_up -= 1
             self.close_connection = True
             return
-        body = json.dumps(answer).encode()
+        code, body = self.server.proxy_says or (code, json.dumps(answer).encode())
         self.send_response(code)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()

@@ -124,6 +124,16 @@ TEST(a_receiver_that_a_second_service_uses_in_another_way_is_checked_for_it_too)
     assert_int_equal(chat.connection_count, 0); /* the round began with "alike", and "first" comes last */
 }
 
+TEST(so_is_one_that_it_uses_with_another_sender)
+{
+    struct receiver *second;
+
+    (void)add_service("first", RECEIVER_PAGERDUTY);
+    second = &add_service("second", RECEIVER_PAGERDUTY)->config.notify[0].receiver;
+    text_set(second->from, sizeof second->from, "other@example.test");
+    await_lack("second: check of receiver chat");
+}
+
 /* Route 53 judges a record by whether it names the primary's site. */
 TEST(the_check_of_a_step_knows_its_own_site_and_that_of_the_primary)
 {

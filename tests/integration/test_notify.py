@@ -216,6 +216,8 @@ class Notify(unittest.TestCase):
         threading.Thread(target=lambda: [balancer.accept()[0].close() for _ in range(2)], daemon=True).start()
         self.assertEqual([self.do(f"{scheme}://127.0.0.1:{balancer.getsockname()[1]}/", "http")[0] for scheme in ("http", "https")], [True, True])
         self.assertFalse(self.do(there.secret("statuspage") + "x", kind="statuspage")[0])
+        for there.proxy_says, passes in (((301, b""), False), ((200, b"<html>"), False), ((429, b""), True), ((503, b""), True)):
+            self.assertEqual(self.do(there.secret("statuspage"), kind="statuspage")[0], passes, there.proxy_says)
         self.assertFalse(self.do(nobody)[0])
         self.assertEqual([self.do(nobody, "http", **keys)[0] for keys in ({}, {"method": "POST"}, {"method": "POST", "unchecked": True})], [True, False, True])
 
