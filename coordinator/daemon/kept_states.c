@@ -158,14 +158,18 @@ static enum status thin(const char *data_dir, int64_t now_s, struct error *err)
 
 /* --- writing --- */
 
-/* Each of these numbers only rises, so their sum tells of any change. A pause and an arming are in enforced_index, the end of a move in incident_count. */
+/* These numbers rise, or are times, so their sum tells of any change. A pause and an arming are in enforced_index, the end of a move in incident_count. */
 static uint64_t changes_of(const struct state *s)
 {
     uint64_t sum = s->generation + s->epoch_counter + s->config_version + s->next_member_id + s->cluster_version +
                    s->incident_count;
 
-    for (unsigned i = 0; i < s->service_end; i++)
-        sum += s->services[i].enforced_index;
+    for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++) {
+        /* A state in which an outage still lasts would bring it back, and tell the customers of it. */
+        sum += svc->enforced_index + (uint64_t)svc->outage.ended_ms;
+        for (unsigned k = 0; k < NOTIFY_MAX; k++)
+            sum += svc->outage.told[k].notice == NOTICE_RESOLVED ? (uint64_t)svc->outage.told[k].at_ms : 0;
+    }
     return sum;
 }
 

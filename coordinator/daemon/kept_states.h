@@ -1,7 +1,7 @@
 /* Copies of the cluster's state, kept on disk beside the log. Raft trusts its leader, so an attacker with one voter's key can replace the log and all snapshots at
  * every node. No message can remove these copies. `coordd recover --state TIME` goes back to one.
  *
- * A copy is written when rights, services or ids have changed and then stayed the same for KEPT_AFTER_US, so not in the middle of a move. KEPT_STATES_MAX copies
+ * A copy is written when rights, services or ids have changed, or an outage has ended, and all has then stayed the same for KEPT_AFTER_US, so not in the middle of a move. KEPT_STATES_MAX copies
  * are kept; the first to go is the one that was in force for the shortest time relative to its age. So the copies are dense for the last minutes and reach back
  * for months, and an attacker who changes the state all the time only pushes out those changes. */
 #ifndef COORD_DAEMON_KEPT_STATES_H

@@ -72,6 +72,21 @@ TEST_ON(a_state_is_kept_when_something_that_counts_has_changed, struct place *p)
     free(read);
 }
 
+TEST_ON(the_end_of_an_outage_counts_and_so_does_its_closing_message, struct place *p)
+{
+    struct outage *outage = &core_app(p->at.core)->outage;
+
+    assert_int_equal(kept_after(p, 1), 0);
+    assert_int_equal(kept_after(p, 1 + KEPT_AFTER_US), 1);
+    for (unsigned i = 1; i <= 2; i++) {
+        sleep(1); /* names are seconds */
+        outage->ended_ms = 5000;
+        outage->told[0] = (struct told){ .notice = i == 1 ? NOTICE_BEGAN : NOTICE_RESOLVED, .at_ms = 6000 };
+        assert_int_equal(kept_after(p, (2 * i) * KEPT_AFTER_US), i);
+        assert_int_equal(kept_after(p, (2 * i + 1) * KEPT_AFTER_US), i + 1);
+    }
+}
+
 TEST_ON(a_disk_that_fails_is_tried_again, struct place *p)
 {
     char node[80], away[80];
