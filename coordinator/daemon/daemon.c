@@ -18,6 +18,8 @@
 #include "io/clock.h"
 #include "io/log.h"
 
+#define CLOSING_US_MAX INT64_C(2000000) /* a program has one second between SIGTERM and SIGKILL */
+
 static void on_fatal(void *ctx, const char *reason)
 {
     struct daemon *d = ctx;
@@ -60,6 +62,19 @@ static void on_tick(uv_timer_t *tick)
     (void)uv_idle_start(&d->tick_idle, on_idle); /* fails only without a callback */
 }
 
+static int exit_code_of(const struct daemon *d)
+{
+    return d->removed ? DAEMON_EXIT_REMOVED : EXIT_SUCCESS;
+}
+
+/* No lease is renewed any more, so a program that cannot be killed must not hold a restart up. Its supervisor goes on trying without us. */
+static void cut_stop_short(const struct daemon *d)
+{
+    log_event(LOG_LEVEL_WARNING, "stop_cut_short", "node=%s reason=%s", daemon_name(d),
+              "a program or the disk has not finished in time; such a program may still run");
+    _exit(exit_code_of(d));
+}
+
 static void on_check(uv_check_t *check)
 {
     struct daemon *d = check->data;
@@ -71,6 +86,8 @@ static void on_check(uv_check_t *check)
     node_tick(&d->node);
     if (!d->closing)
         end_when_due(d);
+    else if (clock_now_us() - d->closing_us > CLOSING_US_MAX)
+        cut_stop_short(d);
 }
 
 /* With the slower timing of its own file, a node would count as silent between two beats. */
@@ -565,7 +582,7 @@ int daemon_run(const struct node_config *config, const char *supervise_path)
               d->config->api[0] != '\0' ? d->config->api : "none", timing_profile_word(d->config->timing));
     daemon_notify("READY=1");
     (void)uv_run(&d->loop, UV_RUN_DEFAULT); /* returns when the last handle is closed */
-    code = d->removed ? DAEMON_EXIT_REMOVED : EXIT_SUCCESS;
+    code = exit_code_of(d);
     daemon_free(d);
     return code;
 }

@@ -80,9 +80,12 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     char flaw[ERROR_TEXT_MAX];       /* why a failover to this server would hang; "": nothing was found */
     char names_flaw[ERROR_TEXT_MAX]; /* why this primary could not leave a failed synchronous standby; the same */
     bool boxed_in;                   /* of its data_dir, at the last test of the login */
-    struct data_dir_job *volumes;    /* waits for the tablespaces' file systems; NULL: they have answered */
-    int64_t volumes_due_us;          /* when they are asked again */
-    unsigned volumes_missed;         /* turns in a row without an answer, or with an error */
+    char unfenceable
+        [ERROR_TEXT_MAX];         /* why the server could not be proven stopped after a crash; "": nothing was found */
+    int64_t inspect_due_us;       /* when that is tested again */
+    struct data_dir_job *volumes; /* waits for the tablespaces' file systems; NULL: they have answered */
+    int64_t volumes_due_us;       /* when they are asked again */
+    unsigned volumes_missed;      /* turns in a row without an answer, or with an error */
     struct data_dir_volumes volumes_found;
     struct daemon_bin_dir bin_dir;
     struct standby_names *standby_names;

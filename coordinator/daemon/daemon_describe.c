@@ -151,6 +151,9 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
                  d->config->site, guard->volumes_found.empty);
     else if (guard != NULL && guard->flaw[0] != '\0')
         text_set(out, capacity_bytes, "a failover of %s to %s may not work: %s", name, d->config->site, guard->flaw);
+    else if (guard != NULL && guard->unfenceable[0] != '\0')
+        text_set(out, capacity_bytes, "after a crash, the server of %s at %s may be neither started nor fenced: %s",
+                 name, d->config->site, guard->unfenceable);
     else if (guard != NULL && guard->names_flaw[0] != '\0' && leads_with_partner(d, service))
         text_set(out, capacity_bytes, "the writes of %s at %s would hang if its synchronous standby failed: %s", name,
                  d->config->site, guard->names_flaw);

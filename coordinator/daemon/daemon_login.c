@@ -15,8 +15,9 @@
 #define LOGIN_HANGS_MS 300000u
 #define LOGIN_PERIOD_US 10000000
 #define LOGIN_AT_START_US 1000000
-#define LOGIN_FAILURES 2 /* in a row, before status warns: one may be a busy moment */
-#define VOLUME_TURNS 2   /* without a good answer: a volume that is only slow must not prevent a failover */
+#define INSPECT_PERIOD_US 300000000 /* it reads all of /proc, for each service */
+#define LOGIN_FAILURES 2            /* in a row, before status warns: one may be a busy moment */
+#define VOLUME_TURNS 2              /* without a good answer: a volume that is only slow must not prevent a failover */
 #define STARTS_OR_STOPS "57P03"
 
 static const char *flaw_in(const struct pg_result *result)
@@ -65,7 +66,7 @@ static void on_remark(void *ctx, const struct pg_result *result, const struct er
     struct daemon_guard *guard = ctx;
     const char *slot = guard->login_slot;
 
-    if (err != NULL && !text_equal(result->sqlstate, PG_NO_PRIVILEGE)) {
+    if (err != NULL && (err->status != STATUS_FAILED || !text_equal(result->sqlstate, PG_NO_PRIVILEGE))) {
         end_test(guard, err);
         return;
     }
@@ -90,6 +91,21 @@ static void on_rights(void *ctx, const struct pg_result *result, const struct er
     pg_query_begin(guard->login, upkeep_remark_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_remark, guard);
 }
 
+/* What a restart and the fence do after a crash, tried while the server runs. */
+static void on_inspected(void *ctx, const struct data_dir_state *state, const struct error *err)
+{
+    struct daemon_guard *guard = ctx;
+
+    guard->login_look = NULL;
+    text_set(guard->unfenceable, sizeof guard->unfenceable, "%s",
+             err != NULL ? err->text
+             : state->life == DATA_DIR_RUNNING && state->attached_count == 0
+                 ? "coordd must run in PostgreSQL's IPC namespace"
+                 : "");
+    if (guard->unfenceable[0] == '\0')
+        guard->inspect_due_us = clock_now_us() + INSPECT_PERIOD_US;
+}
+
 /* If the directory cannot be looked at, the previous obstacle is kept. Every step looks at it too, and would fail in the same way. */
 static void on_backend(void *ctx, const struct data_dir_state *state, const struct error *err)
 {
@@ -99,6 +115,10 @@ static void on_backend(void *ctx, const struct data_dir_state *state, const stru
     if (err == NULL) {
         guard->boxed_in = state->boxed_in;
         guard->login_own = true;
+        if (clock_now_us() >= guard->inspect_due_us)
+            guard->login_look = data_dir_job_begin(
+                &guard->daemon->loop, &(struct data_dir_order){ .action = DATA_DIR_INSPECT },
+                guard->daemon->config->local[guard - guard->daemon->guards].data_dir, on_inspected, guard);
         daemon_bin_dir_try(&guard->bin_dir, &guard->daemon->loop, pg_major(guard->login));
         pg_query_begin(guard->login, upkeep_obstacle_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_rights, guard);
         return;

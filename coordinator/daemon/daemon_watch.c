@@ -71,7 +71,7 @@ static bool leads(void *ctx, int64_t *now_ms)
 {
     struct daemon *d = ctx;
 
-    if (!d->node.leader.leading || !node_acts(&d->node) || !node_may_stamp(&d->node) || d->closing ||
+    if (d->closing || !d->node.leader.leading || !node_acts(&d->node) || !node_may_stamp(&d->node) ||
         node_was_away(&d->node))
         return false;
     *now_ms = node_stamp_ms(&d->node);

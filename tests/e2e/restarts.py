@@ -3,12 +3,15 @@ from __future__ import annotations
 
 import itertools
 import os
+import re
+import shutil
 import signal
 import time
 from pathlib import Path
 
 from lab.files import append, edit
 from lab.postgres import BIN, USER, PostgresSite
+from lab.processes import as_user
 from tests.e2e.scenario import Skipped, Stage, scenario
 
 AT_SITE_S = 15  # a failover would take longer: local_grace alone is 20 s
@@ -48,6 +51,22 @@ def a_server_outlives_the_coordinator_that_is_still_starting_it(stage: Stage) ->
     started = server.execute("SELECT pg_postmaster_start_time()")
     lab.processes.end(node.child, patience_s=60)
     stage.expect(server.execute("SELECT pg_postmaster_start_time()") == started, "the server runs on")
+
+
+@scenario(profile="region", restarts=True)
+def a_program_that_cannot_be_ended_does_not_hold_the_stop_of_coordd_up(stage: Stage) -> None:
+    """The start program stops its own supervisor, which then ends nothing, as with a program behind sudo."""
+    lab, node = stage.lab, stage.lab.node("site-b")
+    told = lab.server("site-b").run_dir / "supervisor"
+    node.kill()
+    edit(node.config_file, f'"{BIN}/pg_ctl"', f'"/bin/sh", "-c", "kill -STOP $PPID; echo $PPID >{told}; sleep 600"')
+    node.start()
+    kill_postmaster(lab.server("site-b"))
+    supervisor = int(lab.until(lambda: told.exists() and told.read_text(encoding="ascii"), 60, "the start program"))
+    node.child.popen.terminate()
+    stage.expect(node.child.popen.wait(60) == 0, "coordd ends with 0")
+    node.await_log("event=stop_cut_short", 0, 1)
+    os.kill(supervisor, signal.SIGCONT)
 
 
 @scenario(profile="region", restarts=True, suite="on-call")
@@ -190,3 +209,25 @@ def a_server_that_lost_its_guard_takes_no_writes(stage: Stage) -> None:
     (server.data_dir / "standby.signal").unlink()
     server.start()
     stage.await_health("critical", "site-a takes writes without a lease")
+
+
+@scenario(suite="on-call")
+def what_would_keep_a_crashed_server_from_being_fenced_is_told_while_it_runs(stage: Stage) -> None:
+    """First another PostgreSQL of the same account and another group, whose directory coordd may not look up. Then coordd in an IPC namespace of its own."""
+    lab, node = stage.lab, stage.lab.node("site-b")
+
+    def await_warning(words: str) -> None:
+        lab.until(lambda: re.search(f"at site-b may be neither started nor fenced: .*{words}", lab.node("site-c").ctl_text("status")), 60, "a warning")
+
+    program = shutil.copy("/bin/sleep", lab.server("site-b").run_dir / "postgres")
+    stranger = node.processes.start("stranger", ["setpriv", f"--reuid={USER}", "--regid=nogroup", "--clear-groups", str(program), "300"],
+                                    node.log.with_name("stranger.log"))
+    node.kill()
+    node.start()
+    await_warning("cannot be looked at")
+    node.processes.end(stranger)
+    stage.await_health("ok", "site-b is ready")
+    node.kill()
+    argv = ["unshare", "--ipc", *as_user(USER), str(node.programs / node.program), "run", "-c", str(node.config_file)]
+    node.child = node.processes.start("site-b.coordd", argv, node.log, site="site-b", netns=node.namespace)
+    await_warning("IPC namespace")

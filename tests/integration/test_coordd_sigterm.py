@@ -19,7 +19,7 @@ from lab.processes import LabError, send
 ROUNDS = int(os.environ.get("SIGTERM_ROUNDS", "4"))
 SEED = int(os.environ.get("SIGTERM_SEED", "0")) or random.SystemRandom().randrange(1, 10**9)
 END_S = 3.0  # below every deadline that a shutdown could wait for: 5 s of a submission, 10 s of a proposal
-REPORTS = ("AddressSanitizer", "LeakSanitizer", "runtime error:", "event=handles_left", "assertion")
+REPORTS = ("AddressSanitizer", "LeakSanitizer", "runtime error:", "event=handles_left", "event=stop_cut_short", "assertion")
 
 
 class Sigterm(support.LabTest):
