@@ -17,7 +17,7 @@ static bool operation_names(const struct operation *op, site_id site)
     return op->id != 0 && (op->from == site || op->to == site);
 }
 
-/* No member, service or report refers to the site, so its slot may be reused. */
+/* No member, service, report or owed teardown refers to the site, so its slot may be reused. */
 static bool site_unused(const struct state *s, site_id site)
 {
     for (unsigned i = 0; i < NODES_MAX; i++)
@@ -26,8 +26,9 @@ static bool site_unused(const struct state *s, site_id site)
     for (unsigned i = 0; i < s->service_end; i++) {
         const struct service *svc = &s->services[i];
 
-        if (svc->present && (svc->primary == site || operation_names(&svc->operation, site) ||
-                             service_config_site(&svc->config, site) != NULL))
+        if (svc->present &&
+            (svc->primary == site || operation_names(&svc->operation, site) ||
+             service_config_site(&svc->config, site) != NULL || (drill_owes_teardown(svc) && svc->drill.home == site)))
             return false;
     }
     for (unsigned i = 0; i < INCIDENTS_MAX; i++)

@@ -62,7 +62,7 @@ bool member_warning(const struct state *s, unsigned number, char *out, size_t ca
     for (unsigned i = 0; i < SITES_MAX && voters > 1; i++) {
         unsigned here = voters_at(s, (site_id)i);
 
-        if (here < majority(voters) || number-- != 0)
+        if (here < 2 || voters - here >= majority(voters) || number-- != 0) /* two voters have a warning of their own */
             continue;
         text_set(
             out, capacity_bytes,

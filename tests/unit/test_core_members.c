@@ -137,6 +137,9 @@ TEST_ON(a_new_site_inherits_no_drill_and_no_event_with_the_slot_of_a_retired_one
     assert_accepted(add(k, "d2", "site-d", "d2:7400"), k);
     assert_true(core_app(k)->drill.id == 2 && added->site == retired);
     assert_accepted(leave(k, NODE_C + 4, 0), k);
+    core_app(k)->drill = (struct drill){ .id = 2, .home = retired, .away = B, .owes_teardown = true };
+    assert_refused(add(k, "g1", "site-g", "g1:7400"), k); /* the clone at site-b must not be forgotten */
+    core_app(k)->drill = (struct drill){ .id = 2, .phase = DRILL_FAILED, .away = retired, .owes_teardown = true };
     assert_accepted(add(k, "g1", "site-g", "g1:7400"), k);
     assert_int_equal(state_site(&k->state, "site-g"), retired);
     assert_true(core_app(k)->drill.id == 0 && !core_app(k)->drill.owes_teardown);
@@ -247,7 +250,9 @@ TEST_ON(what_is_unwise_is_said, struct core *k)
     assert_accepted(add(k, "c2", "site-c", "10.0.0.4:7400"), k);
     assert_true(member_warning(&k->state, 0, text, sizeof text));
     assert_non_null(strstr(text, "4 voters survive the loss of no more nodes than 3"));
-    assert_false(member_warning(&k->state, 1, text, sizeof text));
+    assert_true(member_warning(&k->state, 1, text, sizeof text));
+    assert_says(text, "site site-c has 2 of 4 voters");
+    assert_false(member_warning(&k->state, 2, text, sizeof text));
     assert_accepted(add(k, "c3", "site-c", "10.0.0.5:7400"), k);
     assert_true(member_warning(&k->state, 0, text, sizeof text));
     assert_non_null(strstr(text, "site site-c has 3 of 5 voters"));
