@@ -53,6 +53,7 @@ struct local_fence {
     bool stop_ordered;           /* SIGQUIT was sent */
     int64_t stop_us;
     bool ending;
+    bool guard_unasked;     /* in this round, for a cause on our side */
     struct error guard_err; /* why the guard proved nothing in this round */
     bool guard_proven;
     bool guard_elsewhere;  /* in some round it did not stand in our directory, whose server may be a stranger */
@@ -184,6 +185,7 @@ static uint32_t guard_ms(const struct local_fence *f)
 static void step_round(struct local_fence *f)
 {
     f->guard_err = ERROR_NONE;
+    f->guard_unasked = false;
     f->guard_proven = false;
     /* The round that can give the proof always tries the socket: the server that was stopped may not be the one that serves it. */
     if (f->guard == NULL || (f->stop_ordered && !f->sealed)) {
@@ -231,6 +233,7 @@ static void guard_failed(struct local_fence *f)
 {
     if (f->answer_err.status != STATUS_OK)
         f->guard_err = f->answer_err;
+    f->guard_unasked = f->answer_err.status == STATUS_FAILED;
     job_begin(f, DECIDE, DATA_DIR_INSPECT, 0);
 }
 
@@ -302,12 +305,16 @@ static void step_decide(struct local_fence *f)
     }
     switch (f->state.life) {
     case DATA_DIR_EMPTY:
-        if (guard_was_there(f)) {
+        if (f->guard_unasked) {
+            (void)error_set(&f->obstacle, STATUS_FAILED, "nobody can tell whether a server runs: %s",
+                            f->guard_err.text);
+            pause_begin(f);
+        } else if (guard_was_there(f)) {
             (void)error_set(
                 &f->obstacle, STATUS_FAILED,
-                "no server is seen in %s, but one may serve its guard's socket: data_dir or guard_socket is another "
-                "server's, or coordd is not in PostgreSQL's PID and IPC namespaces (%s)",
-                f->request.data_dir, f->guard_err.text);
+                "no server is seen in %s, but one serves its guard's socket: data_dir or guard_socket is another "
+                "server's, or coordd is not in PostgreSQL's PID and IPC namespaces",
+                f->request.data_dir);
             pause_begin(f);
         } else if (!f->sealed && !f->request.check_only) {
             job_begin(f, SEALED, DATA_DIR_SEAL_EMPTY, 0); /* a server that starts before the seal may take writes */

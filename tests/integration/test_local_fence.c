@@ -371,7 +371,7 @@ static int full_listener(const char *path, int clients[2])
 
 static void not_proven_while_a_guard_listens(const char *socket)
 {
-    (void)not_proven(&plain, socket, 6, 1500, "may serve its guard's socket");
+    (void)not_proven(&plain, socket, 6, 1500, "serves its guard's socket");
 }
 
 /* The wrong directory, an old one after an upgrade, looks like a stopped server. */
@@ -397,7 +397,7 @@ TEST(while_a_guard_listens_an_empty_directory_proves_nothing)
         (void)close(clients[i]);
     (void)close(listener);
     assert_true(unlink(path) == 0 && symlink(path, path) == 0); /* nobody can tell what listens behind it */
-    not_proven_while_a_guard_listens(path);
+    (void)not_proven(&plain, path, 6, 1500, "too many symbolic links");
     pg_server_start(&plain, true);
 }
 
