@@ -58,8 +58,6 @@ const char *const promote_flaw_sql =
     " WHEN current_setting('restore_command') ~ '(^|[ /])(ssh |(scp|rsync) .*\\w:)'"
     "  AND current_setting('restore_command') !~ '\\|\\| *(exit [0-9]+|false) *$'"
     "  THEN 'PostgreSQL stops when ssh cannot reach the archive (exit code 255); end restore_command with || exit 1'"
-    " WHEN current_setting('recovery_end_command') !~ '^$|\\|\\| *(exit [01]|true|false) *$'"
-    "  THEN 'a promotion fails if recovery_end_command is not found, or its ssh fails; end it with || true'"
     " WHEN has_database_privilege('public', current_database(), 'CONNECT')"
     "  THEN format('any client could lock the catalogs of database %s; keep clients out of it, as setup.sql does',"
     "  current_database()) END," LOCALES_SQL ","
@@ -77,7 +75,9 @@ const char *const promote_flaw_sql =
     "  WHERE current_setting('sync_replication_slots', true) = 'on'"
     "  AND current_setting('server_version_num')::int <@ '{[170000,170010),[180000,180004)}'::int4multirange),"
     " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
-    "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1))"
+    "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1),"
+    " (SELECT 'a promotion fails if recovery_end_command is not found, or its ssh fails; end it with || true'"
+    "  WHERE current_setting('recovery_end_command') !~ '^$|\\|\\| *(exit [01]|(/usr)?(/bin/)?(true|false)|:) *$'))"
     " WHERE pg_is_in_recovery()";
 
 /* The answer to LOOK: what must be set before the promotion? */

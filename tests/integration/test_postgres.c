@@ -398,6 +398,7 @@ TEST(a_command_of_recovery_that_would_spoil_a_promotion_is_found)
     expect_flaw("restore_command", "", "");
     expect_flaw("recovery_end_command", "ssh old touch moved", "end it with || true");
     expect_flaw("recovery_end_command", "ssh old touch moved || true", "");
+    expect_flaw("recovery_end_command", "ssh old touch moved || :", "");
     expect_flaw("recovery_end_command", "", "");
 }
 
