@@ -224,6 +224,15 @@ static void take(struct api_trouble *out, const char *text)
         text_set(out->text, sizeof out->text, "%s", text);
 }
 
+/* A failover may need the vote of a node that is behind, or a step from it. */
+static bool lag_matters(const struct state *s, const struct service *svc, const struct api_node *node)
+{
+    int slot = state_member_slot(s, node->id);
+
+    return node->behind && slot >= 0 &&
+           (s->members[slot].voter || service_config_site(&svc->config, s->members[slot].site) != NULL);
+}
+
 void api_own_trouble(const struct api *api, struct api_trouble *out)
 {
     struct lacks found = { .s = api_state(api) };
@@ -234,8 +243,6 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
     memset(out, 0, sizeof *out);
     if (host.health == API_CRITICAL || node.distrusted != NULL) /* an old warning must not hide these */
         take(out, host.summary);
-    if (node.behind) /* its vote may be needed, and it starts no step before it has caught up */
-        take(out, "it is behind the leader, and a failover may have to wait for it: check its disk and its network");
     find_lacks(&node, &found);
     take(out, found.first.summary);
     for (unsigned i = 0; i < found.s->service_end; i++) {
@@ -244,7 +251,8 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
         if (!found.s->services[i].present)
             continue;
         now = api_promises_of(api, (service_id)i);
-        out->services[i] = found.services[i] || node.distrusted != NULL || node.behind || now.trouble[0] != '\0';
+        out->services[i] = found.services[i] || node.distrusted != NULL ||
+                           lag_matters(found.s, &found.s->services[i], &node) || now.trouble[0] != '\0';
         take(out, now.trouble);
         take(&remark, now.remark);
         if (api_judge_standby_names(&now, &judgement)) {
@@ -252,6 +260,8 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
             take(out, judgement.summary);
         }
     }
+    if (node.behind)
+        take(out, "it is behind the leader: check its disk and its network");
     if (host.health != API_OK)
         take(out, host.summary);
     take(out, remark.text);

@@ -309,6 +309,8 @@ static void tell_others(struct api_trouble *out)
     d.node.state = &s;
     s.service_end = 1;
     s.services[0].present = true;
+    s.members[0] = (struct member){ .id = 1, .voter = true };
+    s.members[1] = (struct member){ .id = 2 };
     assert_int_equal(uv_loop_init(&d.loop), 0);
     api = api_create(&d.loop, &hooks);
     api_own_trouble(api, out);
@@ -347,13 +349,16 @@ TEST(a_missing_authority_is_a_warning_about_every_service)
     assert_true(told.services[0]);
 }
 
-TEST(a_node_that_is_behind_warns_the_others_about_every_service)
+TEST(a_voter_that_is_behind_warns_the_others_about_every_service)
 {
     struct api_trouble told;
 
-    host = (struct api_node){ .behind = true };
+    host = (struct api_node){ .id = 1, .site = "none", .behind = true };
     service_trouble = "";
     tell_others(&told);
     assert_true(told.services[0]);
     assert_says(told.text, "behind the leader");
+    host.id = 2; /* without a vote or a database */
+    tell_others(&told);
+    assert_false(told.services[0]);
 }
