@@ -158,18 +158,28 @@ static enum status thin(const char *data_dir, int64_t now_s, struct error *err)
 
 /* --- writing --- */
 
-/* These numbers rise, or are times, so their sum tells of any change. A pause and an arming are in enforced_index, the end of a move in incident_count. */
+/* A state in which an outage still lasts would bring it back, and tell the customers of it. The next outage replaces these times, and is no reason for a copy. */
+static void note_outages_over(struct kept_states *k, const struct state *s)
+{
+    for (unsigned i = 0; i < s->service_end; i++) {
+        const struct outage *outage = &s->services[i].outage;
+
+        if (outage->ended_ms > k->over_ms)
+            k->over_ms = outage->ended_ms;
+        for (const struct told *told = outage->told; told < outage->told + NOTIFY_MAX; told++)
+            if (told->notice == NOTICE_RESOLVED && told->at_ms > k->over_ms)
+                k->over_ms = told->at_ms;
+    }
+}
+
+/* Each of these numbers only rises, so their sum tells of any change. A pause and an arming are in enforced_index, the end of a move in incident_count. */
 static uint64_t changes_of(const struct state *s)
 {
     uint64_t sum = s->generation + s->epoch_counter + s->config_version + s->next_member_id + s->cluster_version +
                    s->incident_count;
 
-    for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++) {
-        /* A state in which an outage still lasts would bring it back, and tell the customers of it. */
-        sum += svc->enforced_index + (uint64_t)svc->outage.ended_ms;
-        for (unsigned k = 0; k < NOTIFY_MAX; k++)
-            sum += svc->outage.told[k].notice == NOTICE_RESOLVED ? (uint64_t)svc->outage.told[k].at_ms : 0;
-    }
+    for (unsigned i = 0; i < s->service_end; i++)
+        sum += s->services[i].enforced_index;
     return sum;
 }
 
@@ -208,9 +218,11 @@ static void on_written(uv_work_t *work, int status)
 
 void kept_states_follow(struct kept_states *k, const struct state *s, int64_t now_us)
 {
-    uint64_t changes = changes_of(s);
     struct copy *c, *shrunk;
+    uint64_t changes;
 
+    note_outages_over(k, s);
+    changes = changes_of(s) + (uint64_t)k->over_ms;
     if (changes != k->seen)
         k->since_us = now_us;
     k->seen = changes;

@@ -21,6 +21,7 @@ struct kept_states { /* of a node that runs */
     uint64_t written; /* change count of the state written last; 0: none since the start */
     uint64_t seen;    /* change count of the state seen last */
     int64_t since_us; /* when that count was first seen, or a write was last tried */
+    int64_t over_ms;  /* the last end of an outage, or message of an end, that was seen */
     bool writing;     /* in the thread pool: the loop lives until it is done */
     bool failing;     /* the last write failed, and that was logged */
 };

@@ -85,6 +85,10 @@ TEST_ON(the_end_of_an_outage_counts_and_so_does_its_closing_message, struct plac
         assert_int_equal(kept_after(p, (2 * i) * KEPT_AFTER_US), i);
         assert_int_equal(kept_after(p, (2 * i + 1) * KEPT_AFTER_US), i + 1);
     }
+    sleep(1);
+    *outage = (struct outage){ .id = 2, .lasts = true, .told[0].notice = NOTICE_BEGAN };
+    assert_int_equal(kept_after(p, 6 * KEPT_AFTER_US), 3);
+    assert_int_equal(kept_after(p, 7 * KEPT_AFTER_US), 3);
 }
 
 TEST_ON(a_disk_that_fails_is_tried_again, struct place *p)
