@@ -1,4 +1,5 @@
 /* The coordinator of one node: options, configuration, then the daemon. */
+#include <fcntl.h>
 #include <getopt.h>
 #include <inttypes.h>
 #include <libgen.h>
@@ -221,6 +222,9 @@ static int run(const struct node_config *config)
     }
     /* libpq would send PGPASSWORD to any server that asks for a password, and the servers come from the cluster's configuration. */
     (void)unsetenv("PGPASSWORD");
+    (void)unsetenv("PGSERVICE");  /* its file may hold one */
+    (void)unsetenv("PGHOSTADDR"); /* every probe would reach that one server */
+    (void)unsetenv("PGTARGETSESSIONATTRS");
     (void)unsetenv("PGCLIENTENCODING"); /* it would win over PG_OWN_OPTIONS */
     (void)signal(SIGPIPE, SIG_IGN);
     allow_open_files();
@@ -260,6 +264,17 @@ static bool take_options(int argc, char **argv, struct command_line *line)
     return optind == argc;
 }
 
+/* Otherwise the next file that is opened takes such a place, and the log's lines would go into it. */
+static void fill_standard_descriptors(void)
+{
+    int fd;
+
+    while ((fd = open("/dev/null", O_RDWR)) >= 0 && fd <= STDERR_FILENO)
+        continue;
+    if (fd >= 0)
+        (void)close(fd);
+}
+
 int main(int argc, char **argv)
 {
     static struct node_config config;
@@ -268,6 +283,7 @@ int main(int argc, char **argv)
     };
     const char *verb = argc > 1 ? argv[1] : "";
 
+    fill_standard_descriptors();
     if (strcmp(verb, "--help") == 0 || strcmp(verb, "-h") == 0 || strcmp(verb, "help") == 0) {
         (void)fputs(usage, stdout);
         return EXIT_SUCCESS;

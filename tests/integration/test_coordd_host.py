@@ -128,11 +128,12 @@ class Host(support.LabTest):
         passfile.write_text("*:*:*:*:replication\n", encoding="utf-8")
         shutil.chown(passfile, postgres.USER)
         passfile.chmod(0o600)
+        (self.work / "services").write_text("[mine]\npassword=service\n", encoding="utf-8")
         for node in self.lab.nodes:
             with node.config_file.open("a", encoding="utf-8") as file:
                 file.write("" if "secrets:" in node.allowed else "secrets:\n")
                 file.write(f'  - {{ name: postgres, from: "file:{secret}", for: [ 127.10.1.1 ] }}\n')
-            node.start(env={"PGPASSFILE": str(passfile), "PGPASSWORD": "variable"})
+            node.start(env={"PGPASSFILE": str(passfile), "PGPASSWORD": "variable", "PGSERVICEFILE": str(self.work / "services"), "PGSERVICE": "mine"})
         self.lab.await_leader()
         self.lab.until(lambda: len(self.lab.nodes[0].ctl("status")["cluster"]["nodes"]) == len(SITES), 15, "the cluster's first entry")
 

@@ -96,7 +96,8 @@ class Sigterm(support.LabTest):
             manager.bind(path)
             os.chmod(path, 0o777)
             manager.settimeout(10)
-            node.child = self.lab.processes.start("site-a.coordd", [str(node.programs / "coordd"), "run", "-c", str(node.config_file)],
+            without_input = ["sh", "-c", 'exec "$@" <&-', "sh"]  # libuv asserts when it closes a descriptor that has taken that place
+            node.child = self.lab.processes.start("site-a.coordd", [*without_input, str(node.programs / "coordd"), "run", "-c", str(node.config_file)],
                                                   node.log, site="site-a", user="postgres", env={"NOTIFY_SOCKET": path})
             self.assertEqual(manager.recv(64), b"READY=1")
             self.assertEqual(node.ctl("status")["node"]["name"], "a1")
