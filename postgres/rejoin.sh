@@ -16,6 +16,7 @@
 set -euo pipefail
 export LC_ALL=C PGCONNECT_TIMEOUT=10
 umask 077
+[[ -r . && -x . ]] || cd / # find fails in a directory that it may not read
 # A new primary that is lost while this runs is noticed after half a minute.
 data=${1%/} bin=$2 primary="keepalives_idle=10 keepalives_interval=10 tcp_user_timeout=30000 $3" local=$4
 IFS=, read -ra slots <<<"${5:-}"
@@ -45,7 +46,7 @@ room() { # KILOBYTES [PURPOSE]
     has=$(df -Pk "$(dirname "$data")" | awk 'NR == 2 { print $4 }')
     [ "$has" -gt "$1" ] || fail "there is no room beside $data${2:+ $2}: it needs $1 kB, and has $has kB"
 }
-sync_tree() { (cd "$(dirname "$1")" && find "$PWD/${1##*/}" \( -type f -o -type d \) -exec sync {} +); } # find fails in a directory that it may not read
+sync_tree() { find "$1" \( -type f -o -type d \) -exec sync {} +; }
 number() { echo $((16#${1%/*} * 4294967296 + 16#${1#*/})); } # of a WAL position
 
 # After pg_upgrade, bin_dir may still name the old version, whose programs misread the control file.

@@ -22,6 +22,7 @@ SO = os.environ["LEASE_GUARD_SO"]
 BIN = os.environ["PG_BINDIR"]
 PATIENCE_S = float(os.environ.get("LEASE_GUARD_PATIENCE_S", "60"))  # for everything that must happen, on a busy machine
 ACCOUNT = "postgres" if os.geteuid() == 0 else pwd.getpwuid(os.geteuid()).pw_name
+ADMINISTRATORS_HOME = os.path.expanduser("~")  # where people type runuser; the account may not read that of root
 SEGMENT_BYTES = 1 << 20  # of the WAL; small, since hundreds of servers copy, fill and rewind them
 
 CLOSED = "LG001"
@@ -75,11 +76,11 @@ def run(program, *arguments, check=True, stdin="", environment=None):
     return run_as_account(os.path.join(BIN, program), *arguments, check=check, stdin=stdin, environment=environment)
 
 
-def run_as_account(*command, check=True, stdin="", environment=None):
+def run_as_account(*command, check=True, stdin="", environment=None, cwd="/"):
     if os.geteuid() == 0:
         command = ["setpriv", f"--reuid={ACCOUNT}", f"--regid={ACCOUNT}", "--init-groups", *command]  # cheaper than runuser and its PAM session
         environment = {"HOME": pwd.getpwnam(ACCOUNT).pw_dir, **(environment or {})}
-    done = subprocess.run(command, input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, cwd="/", check=False,
+    done = subprocess.run(command, input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, cwd=cwd, check=False,
                           env={**os.environ, **(environment or {})})
     if check and done.returncode != 0:
         raise AssertionError(f"{' '.join(command)} ended with {done.returncode}:\n{done.stdout}")
