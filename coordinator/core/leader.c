@@ -188,6 +188,14 @@ static bool next_expiry(const struct leader *l, const struct state *s, service_i
     return true;
 }
 
+/* After a time without a majority, the log calls a node heard that may have died long ago. */
+static bool heard_in_this_term(const struct leader *l, const struct state *s, node_id node)
+{
+    int slot = state_member_slot(s, node);
+
+    return slot >= 0 && l->heard_us[slot] != LEADER_NOT_YET;
+}
+
 static bool may_have_server(const struct state *s, const struct service *svc, site_id site, node_id node)
 {
     int slot = state_member_slot(s, node);
@@ -211,15 +219,17 @@ static node_id node_beside_server(const struct state *s, const struct service *s
 }
 
 /* A silent holder learns of no new executor. So no successor could hand its renewals on or end its promises, nor could this executor once it was named again. */
-static bool is_last_promiser(const struct state *s, const struct service *svc, site_id site)
+static bool is_last_promiser(const struct leader *l, const struct state *s, const struct service *svc, site_id site)
 {
-    return !state_heard(s, svc->lease.holder) && svc->lease.promises_ended_index == 0 &&
+    bool holder_heard = state_heard(s, svc->lease.holder) && heard_in_this_term(l, s, svc->lease.holder);
+
+    return !holder_heard && svc->lease.promises_ended_index == 0 &&
            service_promiser_site(svc, svc->views[site].executor) == site;
 }
 
 /* The node that should be the executor: normally the one beside the server. But the last holder stays while no other node could do its work: pg_promote is still
  * to be run, or no node is heard that can say PROMISES_ENDED, without which nobody else gets the lease. */
-static node_id due_executor(const struct state *s, const struct service *svc, site_id site)
+static node_id due_executor(const struct leader *l, const struct state *s, const struct service *svc, site_id site)
 {
     const struct lease *lease = &svc->lease;
     const struct step_run *promote = operation_run(&svc->operation, STEP_PROMOTE, site);
@@ -230,18 +240,20 @@ static node_id due_executor(const struct state *s, const struct service *svc, si
 
     if (lease->site == site && (promotes || only_holder) && state_heard(s, lease->holder))
         return lease->holder;
-    if (is_last_promiser(s, svc, site) && service_opinion(s, svc, site, next)->obstacle == OBSTACLE_NO_SOCKET)
+    /* Even the node beside the server waits for the end of the promises, unless that will not come. */
+    if (is_last_promiser(l, s, svc, site) && (service_opinion(s, svc, site, next)->obstacle == OBSTACLE_NO_SOCKET ||
+                                              (service_site_heard(s, svc, site) && !verdict_renews_unheard(s, svc))))
         return svc->views[site].executor;
     return next;
 }
 
-static bool next_executor(const struct state *s, service_id service, struct command *out)
+static bool next_executor(const struct leader *l, const struct state *s, service_id service, struct command *out)
 {
     const struct service *svc = &s->services[service];
 
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
-        node_id other = due_executor(s, svc, site);
+        node_id other = due_executor(l, s, svc, site);
 
         if (other == svc->views[site].executor || !state_heard(s, other))
             continue;
@@ -316,14 +328,6 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
                           wait.what.facts));
 }
 
-/* After a time without a majority, the log calls a node heard that may have died long ago. */
-static bool heard_in_this_term(const struct leader *l, const struct state *s, node_id node)
-{
-    int slot = state_member_slot(s, node);
-
-    return slot >= 0 && l->heard_us[slot] != LEADER_NOT_YET;
-}
-
 static bool next_promote(const struct leader *l, const struct state *s, service_id service, struct command *out)
 {
     const struct service *svc = &s->services[service];
@@ -342,16 +346,18 @@ static bool next_promote(const struct leader *l, const struct state *s, service_
     return true;
 }
 
-/* After a time without quorum, a site that was not heard since may only be slow to come back. */
-static bool too_early(const struct leader *l, const struct state *s, site_id site, int64_t now_ms)
+/* After a time without quorum, a primary whose node was not heard since may only be slow to come back. Another host of its site may boot faster. */
+static bool too_early(const struct leader *l, const struct state *s, const struct service *svc, int64_t now_ms)
 {
+    int holder = svc->lease.site == svc->primary ? state_member_slot(s, svc->lease.holder) : -1;
+
     if (!l->cold && now_ms - s->quorum_ms >= BOOT_GRACE_MS)
         return false;
     for (unsigned i = 0; i < NODES_MAX; i++) {
         const struct member *m = &s->members[i];
         bool since = l->heard_us[i] != LEADER_NOT_YET || (!l->cold && m->heard_index > s->quorum_index);
 
-        if (m->id != 0 && m->site == site && since)
+        if (since && (holder >= 0 ? (int)i == holder : m->id != 0 && m->site == svc->primary))
             return false;
     }
     return true;
@@ -400,7 +406,7 @@ static bool next_decision(const struct leader *l, const struct state *s, service
         return false;
     gates = gates_check(s, service, target, OPERATION_FAILOVER, 0, now_ms);
     gates &= ~boot; /* that bit is an earlier note: decide anew */
-    if (too_early(l, s, svc->primary, now_ms))
+    if (too_early(l, s, svc, now_ms))
         gates |= boot;
     if (gates != 0 || (svc->gates_noted & boot) != 0)
         return note_gates(svc, service, target, gates, out);
@@ -462,7 +468,7 @@ static bool next_for_service(const struct leader *l, const struct state *s, serv
 {
     const struct service *svc = &s->services[service];
 
-    if (next_expiry(l, s, service, out) || next_executor(s, service, out) || next_time(svc, now_ms, out) ||
+    if (next_expiry(l, s, service, out) || next_executor(l, s, service, out) || next_time(svc, now_ms, out) ||
         next_pause_over(s, service, now_ms, out) || drill_ends(s, service, now_ms, out) ||
         schedule_ends(s, service, out))
         return true;

@@ -139,6 +139,29 @@ TEST_ON(the_node_that_last_had_the_server_gets_its_place_back_after_a_reboot, st
     assert_named(k, 15);
 }
 
+/* The operator has started the standby's own node to get a majority back, so the log has not yet noticed the holder's silence. */
+TEST_ON(a_node_that_stood_in_ends_its_promises_before_the_one_beside_the_server_returns, struct core *k)
+{
+    k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_named(k, 15);
+    report(k, 15, OBSTACLE_NO_SOCKET);
+    assert_accepted(core_renew(k, true), k);
+    assert_accepted(core_heard(k, NODE_B, true), k);
+    leader_begin(&leader, 2, false, now_us);
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
+    k->state.members[4].heard = false; /* then it will not end them */
+    assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET));
+    k->state.members[4].heard = true;
+    assert_accepted(core_renew(k, true), k); /* nor while the holder renews through another node */
+    assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET));
+    assert_accepted(core_expire_alone(k), k);
+    core_app(k)->lease.promises_ended_index = k->state.applied_index;
+    assert_named(k, NODE_B);
+}
+
 TEST_ON(only_the_executor_raises_an_alarm_about_the_sites_server, struct core *k)
 {
     uint64_t before;

@@ -183,10 +183,13 @@ TEST_ON(a_node_that_was_in_contact_tells_a_cold_leader_that_there_was_a_quorum, 
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-TEST_ON(a_cold_leader_acts_at_once_on_a_site_that_it_has_heard, struct core *k)
+TEST_ON(a_cold_leader_acts_at_once_on_a_primary_whose_node_it_has_heard, struct core *k)
 {
     lose_a(k);
+    k->state.members[4] = (struct member){ .id = 15, .site = A };
     leader_begin(&leader, 2, true, now_us);
+    leader_heard(&leader, &k->state, 15, false); /* another host of the site has booted faster */
+    assert_false(leader_proposes(k, COMMAND_OPERATION_START));
     leader_heard(&leader, &k->state, NODE_A, false);
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
 }
