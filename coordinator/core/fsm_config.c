@@ -102,6 +102,7 @@ static bool drops_partner(const struct service *svc, const struct service_config
 /* NULL if the service's configuration may be replaced by `next` now (NULL: removed). Else why not. */
 static const char *change_refused(const struct state *s, const struct service *svc, const struct service_config *next)
 {
+    site_id stand_in = rival_stand_in(svc);
     const char *objection;
 
     if (operation_active(&svc->operation) && (next == NULL || !mends_steps(svc, next)))
@@ -111,9 +112,9 @@ static const char *change_refused(const struct state *s, const struct service *s
         return removal_refused(svc);
     if (rival_open_stand_in(s, svc) != SITE_NONE && (next->mode == MODE_SHADOW || drops_a_site(&svc->config, next)))
         return "that could open the primary while another site may take writes: see coordctl status";
-    if (next->mode == MODE_SHADOW && service_enforced(svc) && rival_stand_in(svc) != SITE_NONE &&
-        verdict_takes_logins(s, svc, rival_stand_in(svc)))
-        return "shadow gives up the writes of the server that stands in for the primary: see coordctl status";
+    if (service_enforced(svc) && stand_in != SITE_NONE && verdict_takes_logins(s, svc, stand_in) &&
+        (next->mode == MODE_SHADOW || service_config_site(next, stand_in) == NULL))
+        return "that gives up the writes of the server that stands in for the primary: see coordctl status";
     objection = first_lease_objection(s, svc, next, svc->armed, svc->paused);
     if (objection != NULL)
         return objection;

@@ -263,7 +263,7 @@ static bool is_disturbed(const struct service *svc)
                     drill_part_of(op->runbook) == PART_NONE && !stand_down_is(&svc->config, op->runbook);
 
     return svc->drill.phase == DRILL_AWAY && svc->drill.mode != DRILL_ISOLATED && !svc->drill.by_hand &&
-           (svc->paused || runs_own);
+           (!service_enforced(svc) || runs_own);
 }
 
 void fsm_drill_follow(struct state *s, struct service *svc)

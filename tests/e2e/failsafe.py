@@ -223,7 +223,7 @@ def a_primary_that_returns_beside_a_stand_in_stays_closed(stage: Stage) -> None:
     stage.expect("gives up the writes of site-b" in stage.ctl_refused("site-b", "pause", "app"), "a pause is still refused")
     shadow = lab.work / "shadow.yaml"
     shadow.write_text(lab.services_file.read_text(encoding="utf-8").replace("mode: auto", "mode: shadow"), encoding="utf-8")
-    stage.expect("shadow gives up the writes" in stage.ctl_refused("site-b", "apply", "-f", str(shadow)), "and so is shadow")
+    stage.expect("that gives up the writes" in stage.ctl_refused("site-b", "apply", "-f", str(shadow)), "and so is shadow")
     stage.expect("to lose the writes that only site-a has" in stage.ctl_refused("site-b", "promote", "site-b"), "and its price")
     lab.node("b1").ctl_text("promote", "site-b", "--force=standby,ready", "--reason", "it wrote under broken glass", "--confirm", "app", timeout_s=60)
     stage.moved()

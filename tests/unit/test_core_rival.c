@@ -316,6 +316,10 @@ TEST_ON(apply_does_not_open_the_primary_beside_an_open_stand_in, struct core *k)
     assert_refused(core_configure(k, &alone), k);
     core_expect_reason(k, "another site may take writes");
     glass_is_seen(k, 0);
+    core_app(k)->views[B].opinions[C].kinds_up = 1u << KIND_DATABASE; /* closed, and running */
+    assert_refused(core_configure(k, &alone), k);
+    core_expect_reason(k, "gives up the writes");
+    glass_is_seen(k, 0);
     assert_accepted(core_configure(k, &shadow), k);
 }
 

@@ -300,8 +300,18 @@ TEST_ON(a_way_home_after_a_pause_waits_for_a_person, struct core *k)
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_accepted(core_set(k, SERVICE_RESUME), k);
     serve(k, 1); /* the lease is enforced again */
-    only_a_person_brings_it_home(
-        k, "has paused the service or begun a runbook. When that work is done: coordctl failback app");
+    only_a_person_brings_it_home(k, "or begun a runbook. When that work is done: coordctl failback app");
+}
+
+TEST_ON(so_does_one_after_a_time_in_shadow, struct core *k)
+{
+    struct service_config config;
+
+    leave_on_schedule(k);
+    config = core_app(k)->config;
+    config.mode = MODE_SHADOW;
+    assert_accepted(core_configure(k, &config), k);
+    assert_true(core_app(k)->drill.stranded);
 }
 
 TEST_ON(so_does_one_after_a_runbook, struct core *k)
@@ -313,7 +323,7 @@ TEST_ON(so_does_one_after_a_runbook, struct core *k)
     config.runbook_count = 1;
     config.runbooks[0] = (struct runbook){ "restore", 1, { config.takeover[0] } };
     assert_accepted(core_configure(k, &config) && run(k, "restore", B) && core_abort(k), k);
-    only_a_person_brings_it_home(k, "has paused the service or begun a runbook");
+    only_a_person_brings_it_home(k, "or begun a runbook");
 }
 
 TEST_ON(a_move_that_still_prepares_when_an_outage_begins_is_undone, struct core *k)
