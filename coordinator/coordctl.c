@@ -205,5 +205,7 @@ int main(int argc, char **argv)
         return code;
     (void)fputs("coordctl: not all could be written to standard output: its disk is full, or its reader has ended\n",
                 stderr);
+    if (code == CTL_OK)
+        (void)fputs("coordctl: the command itself was carried out\n", stderr);
     return code != CTL_OK ? code : CTL_FAILED;
 }

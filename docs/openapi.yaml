@@ -959,6 +959,7 @@ components:
           properties:
             recovery_ms: { type: integer, description: "the service's `objective`; 0: none" }
             lost_bytes: { type: integer, description: "its `max_lag`" }
+            needs_rejoin: { type: boolean, description: "after a move, clients can write only when the old primary is a standby" }
         phases:
           type: object
           description: spans in milliseconds; null where the phase did not happen
@@ -974,6 +975,9 @@ components:
             names_ms: { type: [ integer, "null" ], description: "verdict to the moment since when no authority of its DNS names gives another address" }
             requests_ms: { type: [ integer, "null" ], description: "verdict to the moment when 9 of 10 requests arrived at the new site" }
             total_ms: { type: [ integer, "null" ], description: "verdict to the end" }
+        chain: { type: [ object, "null" ], description: "the operation's link in the cluster's chain (docs/reports.md)" }
+        drill: { type: object, description: "in the report of a drill, in place of `operation`" }
+        moves: { type: array, items: { type: object }, description: "of a drill: its operations, each with the members that describe one here" }
         lines: { type: array, items: { $ref: "#/components/schemas/Event" } }
         lines_forgotten: { type: boolean, description: "later events have pushed some of that time out, so `lines` may lack some" }
         moves_forgotten: { type: boolean, description: "of a drill: later operations have pushed some of that time out, so its `moves` may lack some" }
@@ -984,3 +988,4 @@ components:
             version: { type: integer, description: "that brought the service's last change" }
             by: { type: string, description: "who applied it" }
             yaml: { type: string, description: "the service's part of the services file" }
+            sha256: { type: string, description: "of `yaml`" }

@@ -115,7 +115,7 @@ static const struct ctl_command commands[] = {
       "add a node; prints its id and what to do at its host" },
     { "members", "remove|promote|demote", ctl_members_change, 1, 1, AS_GIVEN, AT_NODE "--force --reason --confirm",
       "NAME [--reason TEXT] [--force=GATE,... --reason TEXT --confirm NAME]",
-      "remove a node, give it a vote, or take its vote away" },
+      "remove a node, give it a vote, or take its vote away; its id may stand for NAME" },
     { "members", "transfer", ctl_members_transfer, 0, 1, AS_GIVEN, AT_NODE, "[NAME]",
       "make that node the leader; without a name, the best other voter" },
     { "members", "recover", ctl_members_recover, 0, 0, AS_GIVEN, "--force --reason --confirm", "",
@@ -207,6 +207,9 @@ static int check(const struct ctl *ctl, const struct ctl_command *command, char 
                          ctl->operands[ctl->operand_count - 1]);
     if (ctl->operand_count < command->operands_min)
         return ctl_usage(ctl, "%s: an operand is missing: coordctl %s %s", name.text, name.text, command->usage);
+    /* The node would take an empty name for none, and choose a site itself. */
+    if ((ctl->site != NULL && ctl->site[0] == '\0') || (ctl->operand_count > 0 && ctl->operands[0][0] == '\0'))
+        return ctl_usage(ctl, "%s: a name is empty: is a variable of your script not set?", name.text);
     if (ctl->force != NULL && ctl->reason == NULL && strstr(command->usage, "--force=GATE") != NULL)
         return ctl_usage(ctl, "%s: --force needs --reason \"WHY\"; the reason is recorded", name.text);
     return CTL_OK;

@@ -80,6 +80,23 @@ static int check_utf8(const struct ctl *ctl, const char *name, const char *text)
     return CTL_OK;
 }
 
+/* A pipeline takes the exit code of a dry run for that of the apply. */
+static int try_apply(const struct ctl *ctl, const char *target, struct json_t *body)
+{
+    int exit_code = CTL_OK;
+    struct json_t *answer = ctl_call(ctl, target, body, &exit_code);
+
+    if (answer == NULL)
+        return exit_code;
+    if (ctl->json)
+        ctl_print_json(ctl, answer);
+    else
+        print_answer(ctl, answer);
+    exit_code = json_look_text(answer, "refused") != NULL ? CTL_FAILED : CTL_OK;
+    json_free(answer);
+    return exit_code;
+}
+
 int ctl_apply(const struct ctl *ctl)
 {
     const char *command = ctl->command;
@@ -117,7 +134,9 @@ int ctl_apply(const struct ctl *ctl)
         json_put_text(body, "force", ctl->force);
     await_first_entry(ctl);
     patient.timeout_ms = ctl->timeout_ms > 0 ? ctl->timeout_ms : APPLY_MS_DEFAULT;
-    if (ctl->base != NULL) /* sent a second time, it would conflict with itself */
+    if (ctl->dry_run)
+        exit_code = try_apply(&patient, target, body);
+    else if (ctl->base != NULL) /* sent a second time, it would conflict with itself */
         exit_code = ctl_show(&patient, target, body, print_answer);
     else
         exit_code = ctl_show_until_known(&patient, target, body, print_answer);

@@ -401,18 +401,41 @@ static int await_ready(const struct ctl *ctl, const char *site, bool or_leads, i
     return ready ? CTL_OK : -1;
 }
 
+/* A script may restart the old primary's host next. With replication: sync, nobody can write before that server is a standby. */
+static int await_commits(const struct ctl *ctl, const char *from, int64_t began_us)
+{
+    for (bool waits = false;; (void)usleep(FOLLOW_MS * 1000)) {
+        struct json_t *service = ctl_try_get(ctl, ctl_service_path(ctl, "").text);
+
+        waits = service != NULL ? json_look_bool(json_look(service, "replication"), "commits_wait") : waits;
+        json_free(service);
+        if (!waits)
+            return CTL_OK;
+        if (clock_now_us() - began_us >= (ctl->timeout_ms > 0 ? ctl->timeout_ms : WHOLE_MS) * 1000)
+            break;
+    }
+    (void)fprintf(ctl->err,
+                  "coordctl: the service has moved, but takes no writes until a standby confirms them: keep %s "
+                  "running, and see coordctl status\n",
+                  from);
+    return CTL_TIMED_OUT;
+}
+
 static int move(const struct ctl *ctl, const char *from, const char *to)
 {
     int exit_code = start(ctl, "/switchover", site_body(ctl, to));
+    int64_t moved_us = clock_now_us();
 
-    if (exit_code != CTL_OK || ctl->dry_run || ctl->no_wait || ctl->json || strcmp(from, to) == 0)
+    if (exit_code != CTL_OK || ctl->dry_run || ctl->no_wait || strcmp(from, to) == 0)
         return exit_code;
+    if (ctl->json)
+        return await_commits(ctl, from, moved_us);
     if (await_ready(ctl, from, false, WHOLE_MS) == CTL_OK)
         ctl_print(ctl, "%s is a standby, and could take over\n", from);
     else
         ctl_print(ctl, "the service has moved, and %s cannot take over yet: see coordctl status, and docs/rejoin.md\n",
                   from);
-    return CTL_OK;
+    return await_commits(ctl, from, moved_us);
 }
 
 /* Waits afterwards until the old primary could take over again. A failback is a switchover to the service's `home` (docs/openapi.yaml), once that site is ready. */

@@ -149,7 +149,7 @@ static int compare(const struct ctl *ctl, const char *path, const char *file, co
     return exit_code;
 }
 
-static int say_verified(const struct ctl *ctl, const char *path, const struct tls_signed *seen,
+static int say_verified(const struct ctl *ctl, struct json_t *verified, const char *path, const struct tls_signed *seen,
                         const struct json_t *record)
 {
     char signer[TLS_IDENTITY_TEXT_MAX_BYTES];
@@ -164,8 +164,7 @@ static int say_verified(const struct ctl *ctl, const char *path, const struct tl
         json_put_int(o, of, id);
         json_put_text(o, "signer", signer);
         json_put_int(o, "signed_s", seen->at_s);
-        ctl_print_json(ctl, o);
-        json_free(o);
+        json_append(verified, o);
         return CTL_OK;
     }
     ctl_print_clean(ctl->out, path);
@@ -185,6 +184,7 @@ struct link {
 struct links {
     struct link *all;
     size_t count;
+    struct json_t *verified; /* for --json: one object for each file */
 };
 
 static void add_link(struct links *links, struct link link, const char *previous, const char *text)
@@ -274,12 +274,23 @@ static int verify_file(const struct ctl *ctl, const char *path, const char *auth
     else
         exit_code = compare(ctl, path, file, record, pem);
     if (exit_code == CTL_OK && !anew)
-        exit_code = say_verified(ctl, path, &seen, record);
+        exit_code = say_verified(ctl, links->verified, path, &seen, record);
     json_free(record);
     free(seen.text);
     free(pem);
     free(file);
     return exit_code;
+}
+
+/* Takes `verified`. One object, and only when the chain has been checked: that of a single file, or with `reports`. */
+static void print_verified(const struct ctl *ctl, struct json_t *verified)
+{
+    struct json_t *o = json_make_object();
+
+    json_put_text(o, "status", "ok");
+    json_put(o, "reports", verified);
+    ctl_print_json(ctl, json_item_count(verified) > 1 ? o : json_item(verified, 0));
+    json_free(o);
 }
 
 int ctl_report_verify(const struct ctl *ctl)
@@ -293,15 +304,22 @@ int ctl_report_verify(const struct ctl *ctl)
         return ctl_usage(ctl, "report verify: name one file");
     if (ctl->format != NULL && !anew)
         return ctl_usage(ctl, "report verify: --format: expected html, got '%s'", ctl->format);
+    if (anew && ctl->json)
+        return ctl_usage(ctl, "report verify: either --format or --json");
     if (ctl->authority == NULL && ctl->pki == NULL)
         return ctl_usage(ctl, "report verify: --authority FILE: the certificate of the cluster's authority");
     text_set(authority, sizeof authority, "%s%s", ctl->authority != NULL ? ctl->authority : ctl->pki,
              ctl->authority != NULL ? "" : "/authority.crt");
+    links.verified = json_make_array();
     for (size_t i = 0; i < ctl->operand_count && exit_code == CTL_OK; i++)
         exit_code = verify_file(ctl, ctl->operands[i], authority, &links);
     for (size_t i = 0; several && i < links.count && exit_code == CTL_OK; i++)
         exit_code = check_link(ctl, &links, &links.all[i]);
-    if (several && exit_code == CTL_OK && !ctl->json)
+    if (exit_code == CTL_OK && ctl->json)
+        print_verified(ctl, links.verified);
+    else
+        json_free(links.verified);
+    if (exit_code == CTL_OK && several && !ctl->json)
         ctl_print(ctl, "the chain is whole: no operation is missing between those that have a number\n");
     free(links.all);
     return exit_code;

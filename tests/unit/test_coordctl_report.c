@@ -211,6 +211,14 @@ TEST(several_reports_are_held_against_each_other)
         api_fixture_end();
     }
     assert_int_equal(verify_two("a2", "a1"), 0);
+    for (int broken = 0; broken <= 1; broken++) {
+        assert_int_equal(run("report", "verify", tls_fixture_path("a1", "html"),
+                             tls_fixture_path(broken ? "a3" : "a2", "html"), "--authority",
+                             tls_fixture_path("ca", "crt"), "--json"),
+                         broken);
+        assert_int_equal(json_item_count(json_look(parsed(), "reports")), broken ? 0 : 2);
+        assert_string_equal(json_look_text(parsed(), "status"), broken ? "refused" : "ok");
+    }
     assert_int_equal(verify_two("a1", "a3"), 1);
     assert_says(err, "number 2 is missing");
     assert_int_equal(verify_two("b2", "a3"), 1);

@@ -61,3 +61,21 @@ TEST(an_apply_does_not_succeed_before_the_primary_has_confirmed_shadow)
     expect_shadow_unconfirmed(FIXTURE_UNHEEDING, "the primary's node has not confirmed");
     expect_shadow_unconfirmed(FIXTURE_LEAVES, "no longer answers");
 }
+
+TEST(a_switchover_does_not_succeed_while_clients_wait_for_the_old_primary)
+{
+    api_fixture_begin(FIXTURE_READY);
+    change_services("replication: async\n", "replication: sync\n");
+    assert_int_equal(run("switchover", "site-b", "--json", "--timeout", "4s"), 4);
+    assert_says(err, "keep site-a running");
+    assert_non_null(parsed());
+}
+
+TEST(a_dry_run_ends_as_the_apply_would)
+{
+    api_fixture_begin(FIXTURE_STUCK);
+    assert_int_equal(run("promote", "site-b", "--no-wait"), 0);
+    assert_int_equal(run("config"), 0);
+    assert_int_equal(run_with(replaced(out, "mode: auto", "mode: shadow"), "apply", "-f", "-", "--dry-run"), 1);
+    assert_says(out, "an apply would be refused now");
+}
