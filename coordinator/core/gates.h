@@ -23,7 +23,7 @@
     X(GATE_EVIDENCE,  "evidence",  true,  FAILOVER, has_one_kind_of_evidence) /* no second kind of evidence is configured */ \
     X(GATE_PARALLEL,  "parallel",  true,  FAILOVER, another_moves)            /* another service of the same or a more critical tier is being moved; one that may need a person does not count */ \
     X(GATE_CHECK,     "check",     true,  FAILOVER, check_scores_low)         /* the last check scored below the threshold */ \
-    X(GATE_BOOT,      "boot",      true,  FAILOVER, primary_may_be_booting)   /* the cluster has just come back and has not heard the primary's site since */ \
+    X(GATE_BOOT,      "boot",      true,  FAILOVER, primary_may_be_booting)   /* the cluster has just come back and has not heard the primary's node since */ \
     X(GATE_ADDRESS,   "address",   true,  FAILOVER, address_may_be_wrong)     /* nobody has reached the primary at its new address, yet it lives */ \
     X(GATE_QUORUM,    "quorum",    false, MEMBER,   no_majority_remains)      /* of the voters that remain, no majority is heard */ \
     X(GATE_VOTERS,    "voters",    false, MEMBER,   one_voter_remains)        /* fewer than two voters remain */ \

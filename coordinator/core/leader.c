@@ -241,8 +241,8 @@ static node_id due_executor(const struct leader *l, const struct state *s, const
     if (lease->site == site && (promotes || only_holder) && state_heard(s, lease->holder))
         return lease->holder;
     /* Even the node beside the server waits for the end of the promises, unless that will not come. */
-    if (is_last_promiser(l, s, svc, site) && (service_opinion(s, svc, site, next)->obstacle == OBSTACLE_NO_SOCKET ||
-                                              (service_site_heard(s, svc, site) && !verdict_renews_unheard(s, svc))))
+    if (is_last_promiser(l, s, svc, site) &&
+        (service_opinion(s, svc, site, next)->obstacle == OBSTACLE_NO_SOCKET || service_site_heard(s, svc, site)))
         return svc->views[site].executor;
     return next;
 }

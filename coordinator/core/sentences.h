@@ -20,7 +20,7 @@
     X(FACT_SERVICE_SET, "service_set", EVENT_SERVICE, "{service} {change} by {who}") \
     X(FACT_NODE_STARTED, "node_started", EVENT_NODE, "node {node} has started") \
     X(FACT_VERSION, "version", EVENT_NODE, "every node runs a coordd of cluster version {version}: older ones can no longer be started") \
-    X(FACT_QUORUM_BACK, "quorum_back", EVENT_CLUSTER, "the cluster has a quorum; a site that has not been heard since gets {minutes} min to start before a failover") \
+    X(FACT_QUORUM_BACK, "quorum_back", EVENT_CLUSTER, "the cluster has a quorum; a primary whose node has not been heard since gets {minutes} min to start before a failover") \
     X(FACT_CONTACT, "contact", EVENT_NODE, "node {node} at {site} is {contact}") \
     X(FACT_SERVER, "server", EVENT_OPINION, "{service}: {finding}") \
     X(FACT_SERVER_FIT, "server", EVENT_OPINION, "{service}: nothing keeps the server at {site} from being the primary any more") \

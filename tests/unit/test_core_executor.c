@@ -155,9 +155,10 @@ TEST_ON(a_node_that_stood_in_ends_its_promises_before_the_one_beside_the_server_
     k->state.members[4].heard = false; /* then it will not end them */
     assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET));
     k->state.members[4].heard = true;
-    assert_accepted(core_renew(k, true), k); /* nor while the holder renews through another node */
-    assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET));
+    assert_accepted(core_renew(k, true), k); /* which no other node could hand on */
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
     assert_accepted(core_expire_alone(k), k);
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
     core_app(k)->lease.promises_ended_index = k->state.applied_index;
     assert_named(k, NODE_B);
 }
