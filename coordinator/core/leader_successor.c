@@ -4,9 +4,10 @@
 #include "core/links.h"
 #include "core/membership.h"
 
-#define SETTLED_ELECTIONS 4               /* a new leader leads this many election timeouts before it hands over */
-#define LATE_RENEWALS 2                   /* a lease that has missed so many is probably running out */
-#define LAST_MESSAGE_MS 1800000           /* Statuspage takes the messages of many services one by one */
+#define SETTLED_ELECTIONS 4     /* a new leader leads this many election timeouts before it hands over */
+#define LATE_RENEWALS 2         /* a lease that has missed so many is probably running out */
+#define LAST_MESSAGE_MS 1800000 /* Statuspage takes the messages of many services one by one */
+#define STUCK_MS 600000 /* an operation that old waits for a person, and must not keep the lead from other services */
 #define STAYS_US (600 * INT64_C(1000000)) /* a link that loses most beats never counts as cut */
 
 /* The node that an operator asked to lead, until that request runs out; 0: none. The log's time stands still while no entry is written; the leader's does not. */
@@ -65,6 +66,8 @@ static bool inherited_a_lease(const struct leader *l, const struct state *s)
 /* The leader times this operation: how long it has had no candidate, or how long a silent node has had a step. */
 static bool is_timed(const struct state *s, const struct operation *op)
 {
+    if (s->now_ms - op->started_ms > STUCK_MS)
+        return false;
     for (unsigned r = 0; operation_active(op) && r < op->run_count; r++)
         if (op->runs[r].state == RUN_ASSIGNED && !state_heard(s, op->runs[r].node))
             return true;

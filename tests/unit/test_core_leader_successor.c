@@ -30,6 +30,20 @@ TEST_ON(the_lead_goes_to_the_node_that_keeps_handing_on_a_silent_holders_renewal
     assert_int_equal(hand_on_for(k, 1), 0);
 }
 
+TEST_ON(the_stuck_failover_of_another_service_does_not_keep_it_from_that_node, struct core *k)
+{
+    struct operation *other = &k->state.services[APP + 1].operation;
+
+    assert_int_equal(hand_on_for(k, 20), 0);
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_int_equal(hand_on_for(k, 11), NODE_B);
+    k->state.services[k->state.service_end++].present = true;
+    *other = (struct operation){ .id = 1, .state = OPERATION_RUNNING, .started_ms = k->state.now_ms };
+    assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
+    other->started_ms -= 601000;
+    assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_B);
+}
+
 TEST_ON(the_lead_returns_to_the_witness_only_ten_minutes_later, struct core *k)
 {
     leader_init(&leader, NODE_B, BEAT_MS, TICK_MS);
