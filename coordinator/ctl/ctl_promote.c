@@ -19,6 +19,7 @@
 #define HOME_MS_DEFAULT 600000 /* a copy of the database may take longer: then failback is typed again */
 /* The wait for the old primary to be a standby. That takes two or three seconds where its node may rebuild it. */
 #define WHOLE_MS 20000
+#define COMMITS_MS_DEFAULT 60000 /* over a slow link that takes 20 s */
 #define STEPS_MAX 32
 #define STEP_TEXT_MAX_BYTES 200
 
@@ -404,44 +405,47 @@ static int await_ready(const struct ctl *ctl, const char *site, bool or_leads, i
 /* A script may restart the old primary's host next. With replication: sync, nobody can write before that server is a standby. */
 static int await_commits(const struct ctl *ctl, const char *from, int64_t began_us)
 {
-    for (bool waits = false;; (void)usleep(FOLLOW_MS * 1000)) {
-        struct json_t *service = ctl_try_get(ctl, ctl_service_path(ctl, "").text);
+    int64_t patience_ms = ctl->timeout_ms > 0 ? ctl->timeout_ms : COMMITS_MS_DEFAULT;
 
-        waits = service != NULL ? json_look_bool(json_look(service, "replication"), "commits_wait") : waits;
+    do {
+        struct json_t *service = ctl_try_get(ctl, ctl_service_path(ctl, "").text);
+        const struct json_t *replication = json_look(service, "replication");
+        bool pass = replication != NULL && !json_look_bool(replication, "commits_wait");
+
         json_free(service);
-        if (!waits)
+        if (pass)
             return CTL_OK;
-        if (clock_now_us() - began_us >= (ctl->timeout_ms > 0 ? ctl->timeout_ms : WHOLE_MS) * 1000)
-            break;
-    }
+        (void)usleep(FOLLOW_MS * 1000);
+    } while (clock_now_us() - began_us < patience_ms * 1000);
     (void)fprintf(ctl->err,
-                  "coordctl: the service has moved, but takes no writes until a standby confirms them: keep %s "
-                  "running, and see coordctl status\n",
+                  "coordctl: the service has moved, but no standby is seen to confirm its writes: keep %s running, and "
+                  "see coordctl status\n",
                   from);
     return CTL_TIMED_OUT;
 }
 
-static int move(const struct ctl *ctl, const char *from, const char *to)
+static int move(const struct ctl *ctl, const char *from, const char *to, bool sync)
 {
     int exit_code = start(ctl, "/switchover", site_body(ctl, to));
     int64_t moved_us = clock_now_us();
 
     if (exit_code != CTL_OK || ctl->dry_run || ctl->no_wait || strcmp(from, to) == 0)
         return exit_code;
-    if (ctl->json)
-        return await_commits(ctl, from, moved_us);
-    if (await_ready(ctl, from, false, WHOLE_MS) == CTL_OK)
+    if (!ctl->json && await_ready(ctl, from, false, WHOLE_MS) == CTL_OK) {
         ctl_print(ctl, "%s is a standby, and could take over\n", from);
-    else
+        return CTL_OK;
+    }
+    if (!ctl->json)
         ctl_print(ctl, "the service has moved, and %s cannot take over yet: see coordctl status, and docs/rejoin.md\n",
                   from);
-    return await_commits(ctl, from, moved_us);
+    (void)fflush(ctl->out);
+    return sync ? await_commits(ctl, from, moved_us) : CTL_OK;
 }
 
 /* Waits afterwards until the old primary could take over again. A failback is a switchover to the service's `home` (docs/openapi.yaml), once that site is ready. */
 int ctl_switchover(const struct ctl *ctl)
 {
-    bool home = strcmp(ctl->command, "failback") == 0, refused;
+    bool home = strcmp(ctl->command, "failback") == 0, refused, sync;
     char from[NAME_MAX_BYTES], to[NAME_MAX_BYTES];
     int exit_code;
     struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, "").text, NULL, &exit_code);
@@ -451,13 +455,14 @@ int ctl_switchover(const struct ctl *ctl)
     text_set(from, sizeof from, "%s", ctl_word(answer, "primary"));
     text_set(to, sizeof to, "%s", home ? ctl_word(answer, "home") : ctl->operands[0]);
     refused = json_look_bool(answer, "paused") || ctl_is(answer, "mode", "shadow"); /* and no rejoin is under way */
+    sync = ctl_is(json_look(answer, "replication"), "mode", "sync");
     json_free(answer);
     if (!home || refused || ctl->dry_run || strcmp(from, to) == 0)
-        return move(ctl, from, to);
+        return move(ctl, from, to, sync);
     exit_code = await_ready(ctl, to, true, ctl->timeout_ms > 0 ? ctl->timeout_ms : HOME_MS_DEFAULT);
     if (exit_code < 0)
         return ctl_fail(ctl, STATUS_TIMED_OUT, "docs/rejoin.md", "%s is not ready, so nothing was moved", to);
-    return exit_code == CTL_OK ? move(ctl, from, to) : exit_code;
+    return exit_code == CTL_OK ? move(ctl, from, to, sync) : exit_code;
 }
 
 /* ---- one request, and one line of answer ---- */
@@ -483,6 +488,8 @@ int ctl_operation_action(const struct ctl *ctl)
         !http_encode(ctl->operands[0], encoded, sizeof encoded))
         return ctl_usage(ctl, "%s: name one operation by its number%s (coordctl incidents)", action,
                          of_step ? ", and a step" : "");
+    if (ctl->operand_count > 1 && ctl->operands[1][0] == '\0') /* approve would take it for the whole operation */
+        return ctl_usage(ctl, "%s: the step's name is empty: is a variable of your script not set?", action);
     if (ctl->fenced && (ctl->reason == NULL || ctl->confirm == NULL))
         return ctl_usage(
             ctl, "approve --fenced: you vouch that the old primary is off: add --reason \"WHY\" --confirm SERVICE");

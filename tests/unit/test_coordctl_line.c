@@ -241,11 +241,13 @@ TEST(bash_completes_commands_and_their_options)
     assert_string_equal(completed("promote --reason", ""), "\n"); /* a text of one's own */
 }
 
-TEST(an_empty_site_is_not_taken_for_none)
+TEST(an_empty_name_is_not_taken_for_none)
 {
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("run", "leave", "--site", ""), 2);
     assert_says(err, "a name is empty");
+    assert_int_equal(run("approve", "17", ""), 2);
+    assert_says(err, "name is empty");
     assert_int_equal(run("promote", ""), 2);
     assert_says(err, "a name is empty");
 }
