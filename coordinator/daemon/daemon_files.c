@@ -1,12 +1,15 @@
-/* Secrets and certificates are read on the loop, by libpq too. From a local disk that takes microseconds. But a file server is often lost together with the
+/* Secrets and certificates are read on the loop, by libpq too, and the path of a guard's socket is looked up there. From a local disk that takes microseconds. But a file server is often lost together with the
  * primary, and would then stop this node when it is needed (docs/decisions/0075). */
 #include "daemon/daemon.h"
 
+#include <libgen.h>
+#include <limits.h>
 #include <linux/magic.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 
+#include "base/bytes.h"
 #include "io/log.h"
 
 /* The root of a container may be on FUSE. There is no better place then, since coordd itself lies there. */
@@ -26,13 +29,26 @@ static bool is_remote(const char *path)
     return false;
 }
 
-static void look_at(struct daemon *d, const char *path)
+static void note_remote(struct daemon *d, const char *path)
 {
-    if (!is_remote(path))
-        return;
     d->remote_file = path;
     log_event(LOG_LEVEL_WARNING, "file_not_local", "node=%s file=%s fix=%s", daemon_name(d), path,
-              "copy it to a local disk: coordd stops while it cannot be read");
+              "keep it on a local disk: coordd stops while it cannot be read");
+}
+
+static void look_at(struct daemon *d, const char *path)
+{
+    if (is_remote(path))
+        note_remote(d, path);
+}
+
+/* The socket itself exists only while its server runs. */
+static void look_at_socket(struct daemon *d, const char *path)
+{
+    char copy[PATH_MAX];
+
+    if (path[0] != '\0' && text_copy(copy, sizeof copy, path) && is_remote(dirname(copy)))
+        note_remote(d, path);
 }
 
 void daemon_find_remote_files(struct daemon *d)
@@ -44,6 +60,8 @@ void daemon_find_remote_files(struct daemon *d)
     look_at(d, d->config->tls.key);
     look_at(d, d->config->tls.authority);
     look_at(d, d->config->tls.postgres_authority);
+    for (unsigned i = 0; i < d->config->local_count; i++)
+        look_at_socket(d, d->config->local[i].guard_socket);
     for (unsigned i = 0; i < allowed->secret_count; i++)
         if (strncmp(allowed->secrets[i].from, prefix, strlen(prefix)) == 0)
             look_at(d, allowed->secrets[i].from + strlen(prefix));

@@ -3,6 +3,7 @@ And volumes that hang beside a database."""
 from __future__ import annotations
 
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -243,6 +244,8 @@ def a_secret_or_a_certificate_on_a_file_server_is_told_at_every_node(stage: Stag
             subprocess.run(["cp", file, copy], user=USER, group=USER, check=True)
             restart_with(sound.replace(str(file), str(copy)))
             lab.until(lambda: f"b1 would stop if the file server of {copy}" in lab.node("site-c").ctl_text("status"), 30, "a warning")
+        restart_with(re.sub(r"guard_socket: [^\s,}]+", f"guard_socket: {volume}/guard.sock", sound))
+        node.await_log(f"file={volume}/guard.sock", 0, 30)
         restart_with(sound)
     finally:
         program.communicate(timeout=10)
