@@ -1,5 +1,6 @@
 /* run: runs a program at the new site, for example to start the application. The services file has only its name; the command is in each host's own file. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "action/action.h"
 #include "base/check.h"
@@ -53,7 +54,7 @@ static void on_ended(struct attempt *a, const struct error *err)
 
     if (a->checks && keys->check[0] == '\0' && err == NULL)
         step_end_ok(a, "%s can be executed; it was not run", keys->program);
-    else if (a->checks && keys->check[0] == '\0')
+    else if (a->checks && keys->check[0] == '\0' && strstr(err->text, "exit code 1") != NULL) /* test(1) has run */
         step_end_failed(a, "program %s cannot be executed: correct its path or its mode on this host", keys->program);
     else if (err != NULL)
         step_end_failed(a, "%s", err->text);

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 import threading
 import time
 
@@ -175,7 +176,8 @@ def a_coordinator_that_can_start_no_thread_is_told(stage: Stage) -> None:
     """Every step at its server would fail."""
     lab = stage.lab
     lab.processes.run(["prlimit", f"--pid={lab.node('site-b').child.pid}", "--nproc=1:"], user=USER)
-    lab.until(lambda: "to site-b may not work: no thread to look at" in lab.node("site-c").ctl_text("status"), 60, "a warning")
+    words = "to site-b may not work: no thread to look at|cannot be run: resource temporarily"  # the second if a step's first check was still due
+    lab.until(lambda: re.search(words, lab.node("site-c").ctl_text("status")), 60, "a warning")
     lab.processes.run(["prlimit", f"--pid={lab.node('site-b').child.pid}", "--nproc=10000:"], user=USER)
     lab.await_ready(60)
 
