@@ -289,7 +289,8 @@ void rejoiner_try(struct rejoiner *r, const struct service_config *service, site
             return;
     }
     r->flaw[0] = '\0';
-    if (own == primary && r->trial_host[0] != '\0')
+    /* With sync, the next primary may take no writes before this standby follows it. */
+    if ((own == primary || service->replication == REPLICATION_SYNC) && r->trial_host[0] != '\0')
         text_set(r->flaw, sizeof r->flaw, "%s: add that host to rejoin: in the node's file, and restart coordd",
                  TEXT_SHORT(r->trial_host, 60));
 }

@@ -1,11 +1,13 @@
 /* What action/starter and action/rejoiner make of a data directory in which no server runs. */
 #include <sys/shm.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "action/rejoiner.h"
 #include "action/starter.h"
 #include "base/text.h"
+#include "fencing/data_dir_job.h"
 #include "io/clock.h"
 #include "io/log.h"
 #include "tests/integration/pg_fixture.h"
@@ -75,6 +77,29 @@ TEST(the_look_for_an_unfinished_rejoin_leaves_a_crashed_primary_alone)
     }
     rejoiner_close(r, on_closed, NULL);
     shell("rm -r %s/global", data_dir);
+}
+
+TEST(a_third_server_that_may_follow_only_the_present_primary_is_a_flaw_with_sync)
+{
+    static struct service_config service = {
+        .site_count = 3, .sites = { { .site = 0, .host = "a" }, { .site = 1, .host = "b" }, { .site = 2, .host = "c" } }
+    };
+    struct resolver *resolver = resolver_create(&loop, "127.0.0.1", NULL);
+
+    for (int sync = 0; sync <= 1; sync++) {
+        struct rejoiner *r = rejoiner_create(&(struct rejoiner_config){ .loop = &loop,
+                                                                        .child = { .supervise_path = "" },
+                                                                        .data_dir = data_dir,
+                                                                        .stream = "host=a",
+                                                                        .resolver = resolver });
+
+        service.replication = sync ? REPLICATION_SYNC : REPLICATION_ASYNC;
+        rejoiner_try(r, &service, 2, "", 0);
+        assert_int_equal(strstr(rejoiner_flaw(r), "b: add that host") != NULL, sync);
+        rejoiner_close(r, on_closed, NULL);
+    }
+    resolver_close(resolver, on_closed, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
 }
 
 static void on_log(void *ctx, enum log_level level, const char *line)
@@ -227,4 +252,44 @@ int main(void)
     if (mkdir(data_dir, 0700) != 0 || uv_loop_init(&loop) != 0)
         return 1;
     return test_run_all();
+}
+
+static void on_job_done(void *ctx, const struct data_dir_state *state, const struct error *err)
+{
+    (void)ctx, (void)state, (void)err;
+}
+
+/* A pipe in place of postmaster.pid stands in for a disk that hangs. Gives the signal that has ended the server. */
+static int stop_on_a_slow_disk(bool abandoned)
+{
+    char lock[100];
+    struct stat threads;
+    struct data_dir_job *job;
+    pid_t server = fork();
+    int ended;
+
+    if (server == 0)
+        _exit(chdir(data_dir) != 0 || signal(SIGINT, SIG_DFL) == SIG_ERR ||
+              execl("sleeps/postgres", "postgres", "60", NULL));
+    shell("until [ /proc/%d/exe -ef %s/sleeps/postgres ]; do sleep 0.01; done", (int)server, data_dir);
+    job = data_dir_job_begin(&loop, &(struct data_dir_order){ DATA_DIR_END, .timeout_ms = 60000 }, data_dir,
+                             on_job_done, NULL);
+    if (abandoned)
+        data_dir_job_abandon(job);
+    text_set(lock, sizeof lock, "%d\n", (int)server);
+    file_with("/postmaster.pid", lock);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    while (stat("/proc/self/task", &threads) == 0 && threads.st_nlink > 3) /* `.`, `..` and this thread */
+        (void)usleep(1000);
+    assert_true(kill(server, SIGKILL) == 0 && waitpid(server, &ended, 0) == server);
+    return WTERMSIG(ended);
+}
+
+TEST(a_stop_that_was_given_up_while_the_disk_hung_signals_nobody)
+{
+    shell("cd %s && rm -f postmaster.pid && mkfifo postmaster.pid && mkdir sleeps && cp /bin/sleep sleeps/postgres",
+          data_dir);
+    assert_int_equal(stop_on_a_slow_disk(false), SIGINT);
+    assert_int_equal(stop_on_a_slow_disk(true), SIGKILL);
+    shell("cd %s && rm -r postmaster.pid sleeps", data_dir);
 }
