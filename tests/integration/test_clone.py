@@ -10,7 +10,7 @@ import unittest
 
 import psycopg2
 import yaml
-from test_lease_guard_support import ADMINISTRATORS_HOME, BIN, GuardSocket, Server, fields, run_as_account, wait_until
+from test_lease_guard_support import BIN, GuardSocket, Server, fields, run_as_account, unreadable_directory, wait_until
 
 CLONE = os.environ["COORD_CLONE"]
 
@@ -40,7 +40,7 @@ class CloneTest(unittest.TestCase):
         return [CLONE, order, self.home, *([source.data, programs, (local or source).dsn(), rate, *pods] if order == "make" else [])]
 
     def clone(self, order, *, check=True, environment=None, **changed):
-        return run_as_account(*self.command(order, **changed), check=check, environment=environment, cwd=ADMINISTRATORS_HOME)
+        return run_as_account(*self.command(order, **changed), check=check, environment=environment, cwd=unreadable_directory())
 
     def refuses(self, order, why, **changed):
         done = self.clone(order, check=False, **changed)

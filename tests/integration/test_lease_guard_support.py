@@ -22,7 +22,6 @@ SO = os.environ["LEASE_GUARD_SO"]
 BIN = os.environ["PG_BINDIR"]
 PATIENCE_S = float(os.environ.get("LEASE_GUARD_PATIENCE_S", "60"))  # for everything that must happen, on a busy machine
 ACCOUNT = "postgres" if os.geteuid() == 0 else pwd.getpwuid(os.geteuid()).pw_name
-ADMINISTRATORS_HOME = os.path.expanduser("~")  # where people type runuser; the account may not read that of root
 SEGMENT_BYTES = 1 << 20  # of the WAL; small, since hundreds of servers copy, fill and rewind them
 
 CLOSED = "LG001"
@@ -74,6 +73,13 @@ def _clean_up():
 def run(program, *arguments, check=True, stdin="", environment=None):
     """A PostgreSQL program under the account; its whole output is in the error when it fails."""
     return run_as_account(os.path.join(BIN, program), *arguments, check=check, stdin=stdin, environment=environment)
+
+
+def unreadable_directory():
+    """Like the home of root, where people type runuser."""
+    path = os.path.join(root(), "unreadable")
+    os.makedirs(path, 0o111, exist_ok=True)
+    return path
 
 
 def run_as_account(*command, check=True, stdin="", environment=None, cwd="/"):

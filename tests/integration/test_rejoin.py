@@ -12,7 +12,7 @@ import unittest
 import unittest.mock
 from concurrent.futures import ThreadPoolExecutor
 
-from test_lease_guard_support import ADMINISTRATORS_HOME, BIN, SEGMENT_BYTES, Server, run, run_as_account, wait_until
+from test_lease_guard_support import BIN, SEGMENT_BYTES, Server, run, run_as_account, unreadable_directory, wait_until
 
 REJOIN = os.environ["COORD_REJOIN"]
 
@@ -74,7 +74,7 @@ class Pair(unittest.TestCase):
         return directory
 
     def rejoin(self, **changed):
-        done = run_as_account(*self.command(**changed), check=False, environment=changed.get("environment"), cwd=ADMINISTRATORS_HOME)
+        done = run_as_account(*self.command(**changed), check=False, environment=changed.get("environment"), cwd=unreadable_directory())
         self.old.running = run("pg_ctl", "-D", self.old.data, "status", check=False).returncode == 0
         return done
 
