@@ -4,10 +4,10 @@
 #include "core/links.h"
 #include "core/membership.h"
 
-#define SETTLED_ELECTIONS 4     /* a new leader leads this many election timeouts before it hands over */
-#define LATE_RENEWALS 2         /* a lease that has missed so many is probably running out */
-#define LAST_MESSAGE_MS 1800000 /* Statuspage takes the messages of many services one by one */
-#define STUCK_MS 600000 /* an operation that old waits for a person, and must not keep the lead from other services */
+#define SETTLED_ELECTIONS 4               /* a new leader leads this many election timeouts before it hands over */
+#define LATE_RENEWALS 2                   /* a lease that has missed so many is probably running out */
+#define LAST_MESSAGE_MS 1800000           /* Statuspage takes the messages of many services one by one */
+#define STUCK_MS 600000                   /* a failover that old waits for a person */
 #define STAYS_US (600 * INT64_C(1000000)) /* a link that loses most beats never counts as cut */
 
 /* The node that an operator asked to lead, until that request runs out; 0: none. The log's time stands still while no entry is written; the leader's does not. */
@@ -66,8 +66,6 @@ static bool inherited_a_lease(const struct leader *l, const struct state *s)
 /* The leader times this operation: how long it has had no candidate, or how long a silent node has had a step. */
 static bool is_timed(const struct state *s, const struct operation *op)
 {
-    if (s->now_ms - op->started_ms > STUCK_MS)
-        return false;
     for (unsigned r = 0; operation_active(op) && r < op->run_count; r++)
         if (op->runs[r].state == RUN_ASSIGNED && !state_heard(s, op->runs[r].node))
             return true;
@@ -98,17 +96,20 @@ static bool has_more_to_tell(const struct leader *l, const struct state *s)
     return false;
 }
 
-/* Somebody may be waiting for the end of a count that a successor would begin anew: that of an overdue lease, or of an operation. */
-static bool counts_down(const struct leader *l, const struct state *s)
+/* Somebody may be waiting for the end of a count that a successor would begin anew: that of an overdue lease, or of an operation.
+ * `urgent`: a holder or a receiver needs another leader. A failover that has been stuck for long does not stand in the way of that. */
+static bool counts_down(const struct leader *l, const struct state *s, bool urgent)
 {
     for (unsigned i = 0; i < s->service_end; i++) {
         const struct service *svc = &s->services[i];
         int64_t late_us = LATE_RENEWALS * (int64_t)svc->config.timing.renew_ms * 1000;
         bool needs_message =
             l->mute && outage_question(svc) != 0; /* the operation waits for a person, who has not been told */
+        bool stuck =
+            urgent && svc->operation.kind != OPERATION_SWITCHOVER && s->now_ms - svc->operation.started_ms > STUCK_MS;
 
         if (counts_since(l, s, (service_id)i, l->counted_us - late_us) ||
-            (svc->present && !needs_message && is_timed(s, &svc->operation)))
+            (svc->present && !needs_message && !stuck && is_timed(s, &svc->operation)))
             return true;
     }
     return false;
@@ -170,7 +171,7 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
     if (l->wants_transfer)
         return leader_successor(l, s);
     /* Neither a better clock nor a better site is worth a leader that hears fewer nodes, or an election that cannot be won. */
-    if (clock_off(l, (unsigned)self) && !counts_down(l, s))
+    if (clock_off(l, (unsigned)self) && !counts_down(l, s, false))
         return best_successor(l, s, l->links_cut, true);
     if (l->cold) /* QUORUM_BACK must be in the log first */
         return 0;
@@ -178,13 +179,14 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
     slot = state_member_slot(s, best);
     if (slot >= 0 && best == wanted)
         return best;
-    if (wanted == l->self || l->hands_on || counts_down(l, s))
+    if (wanted == l->self || l->hands_on || counts_down(l, s, true))
         return 0;
     if (reaches_the_holder(l, s) != 0)
         return reaches_the_holder(l, s);
     if (message_is_due(l, s))
         return l->mute ? best_successor(l, s, l->links_cut, true) : 0;
-    if (slot < 0 || s->members[self].witness || l->counted_us < l->stays_until_us || has_more_to_tell(l, s))
+    if (slot < 0 || s->members[self].witness || l->counted_us < l->stays_until_us || has_more_to_tell(l, s) ||
+        counts_down(l, s, false))
         return 0;
     return s->members[slot].witness || state_site_is_primary(s, s->members[self].site) ? best : 0;
 }

@@ -42,6 +42,8 @@ TEST_ON(the_stuck_failover_of_another_service_does_not_keep_it_from_that_node, s
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
     other->started_ms -= 601000;
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_B);
+    other->kind = OPERATION_SWITCHOVER; /* it may have prepared for so long, and refuse writes only now */
+    assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
 TEST_ON(the_lead_returns_to_the_witness_only_ten_minutes_later, struct core *k)
