@@ -45,11 +45,18 @@ static const struct field body_fields[] = {
 
 bool api_read_record(const struct api_call *c, const struct record *record, void *out)
 {
+    /* Left out, each of these lets coord choose. A script's variable that is not set must not. */
+    static const char *const choices[] = { "site", "step", "to", NULL };
     const char *bytes = c->request->body_bytes > 0 ? c->request->body : "{}";
     struct error err = ERROR_NONE;
     struct json_t *body = json_read(bytes, c->request->body_bytes > 0 ? c->request->body_bytes : 2, &err);
     bool good = body != NULL && json_to_record(body, record, out, &err) == STATUS_OK;
 
+    for (const char *const *key = choices; good && *key != NULL; key++)
+        if (json_look_text(body, *key) != NULL && json_look_text(body, *key)[0] == '\0') {
+            good = false;
+            (void)error_set(&err, STATUS_INVALID, "`%s` is empty: give a name", *key);
+        }
     if (c->request->parameter_count > 0) { /* ?dry_run=1 must not start a promotion */
         good = false;
         (void)error_set(&err, STATUS_INVALID, "this path takes no query: its keys belong in the JSON body");

@@ -325,6 +325,7 @@ TEST(a_runbook_is_no_move_for_the_metrics)
 {
     api_fixture_begin(FIXTURE_STUCK);
     assert_int_equal(call("POST", "/v1/config/apply", yaml_body(YAML_BODY("1MiB"), "")), 200);
+    assert_int_equal(call("POST", "/v1/services/app/runbooks/restore", "{\"site\":\"\"}"), 400);
     assert_int_equal(call("POST", "/v1/services/app/runbooks/restore", "{}"), 202);
     assert_int_equal(call("GET", "/metrics", NULL), 200);
     assert_says(raw, "coord_operation_active{service=\"app\"} 0\n");
