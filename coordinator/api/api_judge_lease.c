@@ -395,6 +395,15 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
     return true;
 }
 
+/* The node beside a standby is back, but the node that stood in for it stays the executor: no other could hand the holder's renewals on (core/leader.c). */
+static bool keeps_a_node_out(const struct state *s, const struct service *svc)
+{
+    for (unsigned i = 0; i < svc->config.site_count; i++)
+        if (state_heard(s, service_absent_node(s, svc, svc->config.sites[i].site)))
+            return verdict_renews_unheard(s, svc);
+    return false;
+}
+
 void api_judge_unheard_holder(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     const char *holder = state_node_name(s, svc->lease.holder), *primary = state_site_name(s, svc->primary);
@@ -404,6 +413,10 @@ void api_judge_unheard_holder(const struct state *s, const struct service *svc, 
                 "primary %s fails, say the other sites, and is not replaced: its lease lives, and the leader does not "
                 "reach %s",
                 primary, holder);
+    else if (out->health == API_WARNING && keeps_a_node_out(s, svc))
+        api_say(out, API_WARNING,
+                "primary %s; a standby's own node cannot take up its work while the leader does not reach %s", primary,
+                holder);
     else if (out->health != API_OK || state_heard(s, svc->lease.holder))
         return;
     else if (plan_failover_needs_holder(s, svc))

@@ -580,3 +580,12 @@ TEST_ON(status_does_not_deny_a_write_that_a_node_has_seen, struct core *k)
     assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
     assert_says(judge(k)->summary, "a write without a lease was seen");
 }
+
+TEST_ON(a_standbys_node_that_is_kept_out_by_an_unheard_holder_is_not_called_stopped, struct core *k)
+{
+    k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
+    core_app(k)->views[B].executor = 15;
+    core_app(k)->views[B].opinions[4].obstacle = OBSTACLE_NO_SOCKET;
+    assert_true(core_heard(k, NODE_A, false) && core_renew(k, true));
+    assert_says(judge(k)->way_out, "coordctl members transfer");
+}
