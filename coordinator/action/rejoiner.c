@@ -215,7 +215,9 @@ void rejoiner_cancel(struct rejoiner *r)
 static void on_tried(void *ctx, const struct child_result *result, const struct error *err)
 {
     struct rejoiner *r = ctx;
-    bool refused = err == NULL && result->exit_code != 0 && result->exit_code != EXIT_NO_ANSWER;
+    /* A trial that runs out of time may have met a silent server, which status tells anyway. */
+    bool refused = err != NULL ? err->status != STATUS_TIMED_OUT && err->status != STATUS_CANCELED
+                               : result->exit_code != 0 && result->exit_code != EXIT_NO_ANSWER;
     char reason[ERROR_TEXT_MAX];
 
     r->trial = NULL;
@@ -225,7 +227,7 @@ static void on_tried(void *ctx, const struct child_result *result, const struct 
     r->trial_due_us = clock_now_us();
     rejoiner_reason(result, reason, sizeof reason);
     if (refused && r->refused) {
-        text_set(r->flaw, sizeof r->flaw, "%s: %s", TEXT_SHORT(r->trial_host, 60), reason);
+        text_set(r->flaw, sizeof r->flaw, "%s: %s", TEXT_SHORT(r->trial_host, 60), err != NULL ? err->text : reason);
         r->trial_due_us += TRIAL_AGAIN_US;
     } else if (refused) {
         r->trial_due_us += TRIAL_SECOND_US;

@@ -102,6 +102,35 @@ TEST(a_third_server_that_may_follow_only_the_present_primary_is_a_flaw_with_sync
     (void)uv_run(&loop, UV_RUN_DEFAULT);
 }
 
+TEST(a_trial_that_cannot_be_run_is_a_flaw)
+{
+    static const struct allowed_program start;
+    static struct service_config service = { .site_count = 2,
+                                             .sites = { { .site = 0, .host = "127.0.0.1" },
+                                                        { .site = 1, .host = "127.0.0.2", .port = 5432 } } };
+    struct resolver *resolver = resolver_create(&loop, "127.0.0.1", NULL);
+    struct rejoiner *r =
+        rejoiner_create(&(struct rejoiner_config){ .loop = &loop,
+                                                   .child = { .supervise_path = "/nowhere/coord-supervise" },
+                                                   .data_dir = data_dir,
+                                                   .bin_dir = "",
+                                                   .local = "",
+                                                   .authority = "",
+                                                   .start = &start,
+                                                   .stream = "host=127.0.0.2 user=u",
+                                                   .resolver = resolver });
+
+    for (int i = 0; i < 600 && rejoiner_flaw(r)[0] == '\0'; i++) {
+        rejoiner_try(r, &service, 0, "", 0);
+        (void)uv_run(&loop, UV_RUN_NOWAIT);
+        (void)usleep(50000);
+    }
+    assert_says(rejoiner_flaw(r), "cannot be run");
+    rejoiner_close(r, on_closed, NULL);
+    resolver_close(resolver, on_closed, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+}
+
 static void on_log(void *ctx, enum log_level level, const char *line)
 {
     (void)ctx;
