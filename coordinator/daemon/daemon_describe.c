@@ -91,15 +91,18 @@ static bool lag(void *ctx, service_id service, site_id site, struct api_lag *out
 
 /* --- the lease --- */
 
-/* NULL also once this site has left the service: the guard is then asked no more, and what it said last would stand for ever. */
+/* NULL also once this site has left the service, or another node is its executor: the guard is then asked no more, and what it said last would stand for
+ * ever. Only broken glass is worth that. */
 static const struct daemon_guard *asked_guard(struct daemon *d, service_id service)
 {
     const struct state *s = d->node.state;
     const struct daemon_guard *guard = daemon_guard_of(d, service);
+    node_id executor;
 
     if (guard == NULL || service_config_site(&s->services[service].config, node_site(&d->node)) == NULL)
         return NULL;
-    return guard;
+    executor = s->services[service].views[node_site(&d->node)].executor;
+    return executor == 0 || executor == d->config->id || guard->glass_broken ? guard : NULL;
 }
 
 static bool leads_with_partner(const struct daemon *d, service_id service)

@@ -104,6 +104,8 @@ def a_primary_that_dies_while_it_locks_the_canary_is_replaced(stage: Stage) -> N
 def a_catalog_lock_at_the_standby_is_told_and_has_a_way_out(stage: Stage) -> None:
     """docs/runbook.md, "A standby that runs and does not answer"."""
     lab, standby, node = stage.lab, stage.lab.server("site-b"), stage.lab.node("site-b")
+    standby.execute("ALTER SYSTEM SET lock_timeout = '1s'")  # which must not hide it
+    standby.execute("SELECT pg_reload_conf()")
     session = psycopg2.connect(host=str(lab.server("site-a").run_dir), port=PORT, user="postgres", dbname="app")
     session.cursor().execute("LOCK pg_parameter_acl")
     lab.until(lambda: "look for a lock on a catalog" in node.ctl_text("status"), 45, "a warning")

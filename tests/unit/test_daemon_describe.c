@@ -89,7 +89,7 @@ TEST(a_node_tells_when_it_knows_no_leader)
     assert_false(seen.leaderless);
 }
 
-TEST(what_a_guard_said_last_is_forgotten_when_its_site_leaves_the_service)
+TEST(what_a_guard_said_last_is_forgotten_when_it_is_asked_no_more)
 {
     static struct node_config config = { .site = "site-b" };
     static struct state s = { .sites[0].name = "site-b" };
@@ -106,8 +106,14 @@ TEST(what_a_guard_said_last_is_forgotten_when_its_site_leaves_the_service)
     daemon_describe(&d).promises(&d, 0, &before);
     s.services[0].config.site_count = 0;
     daemon_describe(&d).promises(&d, 0, &after);
-    own_guard = NULL;
     assert_true(before.glass_broken && !after.glass_broken);
+    guard = (struct daemon_guard){ .silent = "no answer" };
+    s.services[0].config.site_count = 1;
+    daemon_describe(&d).promises(&d, 0, &before);
+    s.services[0].views[0].executor = 7;
+    daemon_describe(&d).promises(&d, 0, &after);
+    own_guard = NULL;
+    assert_true(before.guard_silent && !after.guard_silent);
 }
 
 static const struct state *state_of(void *daemon)
