@@ -16,7 +16,7 @@ set -euo pipefail
 [ "${1:-}" = run ] || export LC_ALL=C PGCONNECT_TIMEOUT=10
 umask 077
 order=${1:-} home=${2:-} self=$(realpath "$0")
-[[ -r . && -x . ]] || cd / # find fails in a directory that it may not read
+[ -x . ] || cd / # find fails in a directory that it may not enter
 copy=$home/data run=$home/run log=$home/log mark=$home/data/coord.clone
 slot=coord_drill copier= given_up='the copy was given up: the disk gets full'
 fail() { echo "$*" >&2; exit 1; }

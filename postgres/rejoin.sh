@@ -16,7 +16,7 @@
 set -euo pipefail
 export LC_ALL=C PGCONNECT_TIMEOUT=10
 umask 077
-[[ -r . && -x . ]] || cd / # find fails in a directory that it may not read
+[ -x . ] || cd / # find fails in a directory that it may not enter
 # A new primary that is lost while this runs is noticed after half a minute.
 data=${1%/} bin=$2 primary="keepalives_idle=10 keepalives_interval=10 tcp_user_timeout=30000 $3" local=$4
 IFS=, read -ra slots <<<"${5:-}"

@@ -76,9 +76,9 @@ def run(program, *arguments, check=True, stdin="", environment=None):
 
 
 def unreadable_directory():
-    """Like the home of root, where people type runuser."""
+    """Like the home of root, where people type runuser. Only in a run as root is it closed to the account."""
     path = os.path.join(root(), "unreadable")
-    os.makedirs(path, 0o111, exist_ok=True)
+    os.makedirs(path, 0o700, exist_ok=True)
     return path
 
 
