@@ -13,10 +13,10 @@
 #include <string.h>
 
 static const struct field file_fields[] = {
-    FIELD_LIST(
-        services_config, services, count, "services", RECORDS, .required = true, .record = &service_record, .min = -1,
-        .help =
-            "Every service of the cluster. One that is missing is removed, once it is paused and its lease has ended."),
+    FIELD_LIST(services_config, services, count, "services", RECORDS, .required = true, .record = &service_record,
+               .min = -1,
+               .help = "Every service of the cluster. One that is missing is removed, once it is paused and its lease "
+                       "has ended, or at once if it never had a lease."),
 };
 const struct record services_record = RECORD("services", file_fields);
 
