@@ -113,7 +113,7 @@ void *session_begin(struct session_request request, size_t size_bytes, void (*st
     s->done = request.done;
     s->replays = request.replays;
     s->ctx = request.ctx;
-    pg_connect_begin(s->pg, request.conninfo, NULL, left_ms(s), on_connected, s);
+    pg_connect_begin(s->pg, request.conninfo, SESSION_OPTIONS, left_ms(s), on_connected, s);
     return s;
 }
 

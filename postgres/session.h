@@ -12,6 +12,9 @@
 #include "core/operation.h"
 #include "io/pg.h"
 
+/* A locked catalog shows as no answer, whatever the server's own lock_timeout is: that is what status and docs/runbook.md go by. */
+#define SESSION_OPTIONS PG_OWN_OPTIONS " -c lock_timeout=0"
+
 /* How often the server is polled for a change: short compared with a failover, cheap compared with a query. */
 #define SESSION_POLL_MS 5
 

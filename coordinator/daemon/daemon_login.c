@@ -198,8 +198,7 @@ void daemon_try_login(struct daemon_guard *guard, const char *slot)
     text_set(guard->login_slot, sizeof guard->login_slot, "%s", slot);
     guard->login_due_us = now_us + LOGIN_PERIOD_US;
     pg_connect_begin(guard->login, guard->daemon->config->local[guard - guard->daemon->guards].conninfo,
-                     PG_OWN_OPTIONS " -c lock_timeout=0", /* a lock must show as a timeout */
-                     LOGIN_TIMEOUT_MS, on_login, guard);
+                     SESSION_OPTIONS, LOGIN_TIMEOUT_MS, on_login, guard);
 }
 
 static void on_volumes(void *ctx, const struct data_dir_state *state, const struct error *err)
