@@ -414,9 +414,8 @@ void api_judge_unheard_holder(const struct state *s, const struct service *svc, 
                 "reach %s",
                 primary, holder);
     else if (out->health == API_WARNING && keeps_a_node_out(s, svc))
-        api_say(out, API_WARNING,
-                "primary %s; a standby's own node cannot take up its work while the leader does not reach %s", primary,
-                holder);
+        text_add(out->summary, sizeof out->summary, "; that node is back, but waits while the leader does not reach %s",
+                 holder);
     else if (out->health != API_OK || state_heard(s, svc->lease.holder))
         return;
     else if (plan_failover_needs_holder(s, svc))

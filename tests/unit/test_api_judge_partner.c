@@ -588,4 +588,6 @@ TEST_ON(a_standbys_node_that_is_kept_out_by_an_unheard_holder_is_not_called_stop
     core_app(k)->views[B].opinions[4].obstacle = OBSTACLE_NO_SOCKET;
     assert_true(core_heard(k, NODE_A, false) && core_renew(k, true));
     assert_says(judge(k)->way_out, "coordctl members transfer");
+    assert_says(judge(k)->summary, "no automatic failover is possible");
+    assert_says(judge(k)->summary, "the leader does not reach a1");
 }
