@@ -7,7 +7,7 @@
 #define SETTLED_ELECTIONS 4               /* a new leader leads this many election timeouts before it hands over */
 #define LATE_RENEWALS 2                   /* a lease that has missed so many is probably running out */
 #define LAST_MESSAGE_MS 1800000           /* Statuspage takes the messages of many services one by one */
-#define STUCK_MS 600000                   /* a failover that old waits for a person */
+#define STUCK_MS 600000                   /* an operation that old waits for a person */
 #define STAYS_US (600 * INT64_C(1000000)) /* a link that loses most beats never counts as cut */
 
 /* The node that an operator asked to lead, until that request runs out; 0: none. The log's time stands still while no entry is written; the leader's does not. */
@@ -97,7 +97,7 @@ static bool has_more_to_tell(const struct leader *l, const struct state *s)
 }
 
 /* Somebody may be waiting for the end of a count that a successor would begin anew: that of an overdue lease, or of an operation.
- * `urgent`: a holder or a receiver needs another leader. A failover that has been stuck for long does not stand in the way of that. */
+ * `urgent`: a holder or a receiver needs another leader. An operation that has been stuck for long does not stand in the way of that. */
 static bool counts_down(const struct leader *l, const struct state *s, bool urgent)
 {
     for (unsigned i = 0; i < s->service_end; i++) {
@@ -105,8 +105,8 @@ static bool counts_down(const struct leader *l, const struct state *s, bool urge
         int64_t late_us = LATE_RENEWALS * (int64_t)svc->config.timing.renew_ms * 1000;
         bool needs_message =
             l->mute && outage_question(svc) != 0; /* the operation waits for a person, who has not been told */
-        bool stuck =
-            urgent && svc->operation.kind != OPERATION_SWITCHOVER && s->now_ms - svc->operation.started_ms > STUCK_MS;
+        bool stops_writes = svc->operation.kind == OPERATION_SWITCHOVER && svc->operation.state == OPERATION_RUNNING;
+        bool stuck = urgent && !stops_writes && s->now_ms - svc->operation.started_ms > STUCK_MS;
 
         if (counts_since(l, s, (service_id)i, l->counted_us - late_us) ||
             (svc->present && !needs_message && !stuck && is_timed(s, &svc->operation)))

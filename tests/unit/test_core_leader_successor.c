@@ -44,6 +44,8 @@ TEST_ON(the_stuck_failover_of_another_service_does_not_keep_it_from_that_node, s
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_B);
     other->kind = OPERATION_SWITCHOVER; /* it may have prepared for so long, and refuse writes only now */
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
+    other->state = OPERATION_PREPARING;
+    assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_B);
 }
 
 TEST_ON(the_lead_returns_to_the_witness_only_ten_minutes_later, struct core *k)
@@ -56,6 +58,9 @@ TEST_ON(the_lead_returns_to_the_witness_only_ten_minutes_later, struct core *k)
     assert_int_equal(hand_on_for(k, 1), 0);
     leader_run(k, 10 * SECOND_US);
     assert_int_equal(hand_on_for(k, 1), NODE_C);
+    core_app(k)->operation =
+        (struct operation){ .id = 1, .state = OPERATION_RUNNING, .started_ms = k->state.now_ms - 601000 };
+    assert_int_equal(leader_transfer_to(&leader, &k->state), 0); /* a better site is not urgent */
 }
 
 /* Site A is lost, and a receiver has not been told. */
