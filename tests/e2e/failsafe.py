@@ -169,8 +169,8 @@ def return_from_broken_glass(stage: Stage, witnesses: tuple[str, ...], force: st
     server.stop()
     server.start()
     lab.until(lambda: f"{force} " in stage.ctl_refused("site-b", "promote", "site-b"), 30, "the override named")
-    for third in lab.databases[2:]:
-        stage.expect("only if PostgreSQL at site-b is stopped" in stage.ctl_refused("site-c", "promote", third), f"{third} is no target")
+    for third in lab.databases[2:]:  # until the log knows of the restart, it is refused in other words
+        lab.until(lambda: "only if PostgreSQL at site-b is stopped" in stage.ctl_refused("site-c", "promote", third), 30, f"{third} is no target")
     b1.ctl_text("promote", "site-b", force, "--reason", "it wrote under broken glass", "--confirm", "app", timeout_s=60)
     stage.moved()
     stage.expect_writes(server.execute("SELECT word FROM under_glass") == [(7,)], "what was written under the glass is there")
