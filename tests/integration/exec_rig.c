@@ -181,8 +181,12 @@ instance_id open_guard(const char *path, epoch_t epoch)
     struct guard_wait now = { .ended = false }, open = { .ended = false };
     bool gone = false;
 
-    guard_status_begin(g, 5000, on_guard, &now);
-    loop_until(&loop, &now.ended);
+    /* A server that has just started may take a login before its guard listens. */
+    for (int i = 0; i == 0 || (now.status == STATUS_UNREACHABLE && i < 200 && usleep(50 * 1000) == 0); i++) {
+        now.ended = false;
+        guard_status_begin(g, 5000, on_guard, &now);
+        loop_until(&loop, &now.ended);
+    }
     assert_int_equal(now.status, STATUS_OK);
     guard_open_begin(g, now.answer.status.instance, epoch, now.answer.status.now_us, HOLD_MS, 5000, on_guard, &open);
     loop_until(&loop, &open.ended);
