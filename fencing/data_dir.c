@@ -542,7 +542,8 @@ enum status data_dir_do(const char *path, const struct data_dir_order *order, st
     char rejoining[PATH_MAX];
 
     (void)snprintf(rejoining, sizeof rejoining, "%s.rejoining", path);
-    *state = (struct data_dir_state){ .rejoining = order->action == DATA_DIR_INSPECT && access(rejoining, F_OK) == 0 };
+    *state =
+        (struct data_dir_state){ .signs.rejoining = order->action == DATA_DIR_INSPECT && access(rejoining, F_OK) == 0 };
     state->boxed_in = access(dirname(rejoining), W_OK) != 0;
     if (directory_open(&d, path, err) != STATUS_OK)
         return err->status;

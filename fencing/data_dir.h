@@ -16,6 +16,7 @@
 
 #include "base/ids.h"
 #include "base/status.h"
+#include "core/directory.h"
 #include "fencing/data_dir_volumes.h"
 
 enum data_dir_life {
@@ -44,15 +45,11 @@ struct data_dir_state {
     uint32_t process_count;
     pid_t some_process; /* one of them, for the message; 0: none */
     uint64_t attached_count;
-    bool standby;  /* a server would start as a standby: standby.signal is there, and is not the seal */
-    bool restores; /* a person is restoring a backup here */
-    /* The last server was not shut down in order: it left postmaster.pid, its control file shows no shutdown, or the machine has booted since. */
-    bool broke_off;
-    bool glass_broken;       /* lease_guard.break_glass: no lease binds a server that starts here */
-    uint32_t glass_timeline; /* on which it would write; 0: there is no such file, or it is a standby */
-    int signs_errno; /* not 0: a file behind the five members above could not be looked at. The fence does not need them; a start and a rejoin do */
-    /* PATH.rejoining exists: a rejoin is under way or was interrupted. Also set with an error, since a rejoin moves the directory away. */
-    bool rejoining;
+    /* `rejoining` means that PATH.rejoining exists. It is also set with an error, since a rejoin moves the directory away. */
+    struct directory_signs signs;
+    uint32_t
+        glass_timeline; /* on which a server would write under broken glass; 0: there is no such file, or it is a standby */
+    int signs_errno; /* not 0: a file behind `signs` could not be looked at. The fence does not need them; a start and a rejoin do */
     bool boxed_in;                   /* no rejoin could make that directory; after every order */
     bool unsealed;                   /* of DATA_DIR_SEAL_EMPTY */
     struct data_dir_end end;         /* of DATA_DIR_END */
@@ -62,7 +59,7 @@ struct data_dir_state {
 enum data_dir_action {
     /* Fills `state`, except `end` and `volumes`. */
     DATA_DIR_INSPECT,
-    /* Fills `glass_broken` and `glass_timeline`, without looking at processes. */
+    /* Fills `signs.glass_broken` and `glass_timeline`, without looking at processes. */
     DATA_DIR_GLASS,
     /* Is `pid` a PostgreSQL process that stands in the directory? STATUS_NOT_FOUND: it is not. */
     DATA_DIR_HOLDS,

@@ -115,11 +115,11 @@ void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state 
     (void)clock_gettime(CLOCK_REALTIME, &wall);
     (void)clock_gettime(CLOCK_BOOTTIME, &up);
     booted = has_file(directory, "global/pg_control", &file) && file.st_mtime < wall.tv_sec - up.tv_sec;
-    state->broke_off = !is_copy(directory) && (has_lock || booted || lacks_shutdown(directory));
-    state->standby = has_sign(directory, SEAL_FILE, &file, state) && file.st_mtime != SEAL_TIME;
-    if (state->standby && data_dir_control(directory, &control) && control.state == CONTROL_IN_PRODUCTION)
-        state->broke_off = false; /* no standby has written that: a primary is being copied here */
-    state->restores = !state->standby && restores(directory, state);
-    state->glass_broken = has_sign(directory, "lease_guard.break_glass", &file, state);
-    state->glass_timeline = state->glass_broken && !state->standby ? newest_timeline(directory) : 0;
+    state->signs.broke_off = !is_copy(directory) && (has_lock || booted || lacks_shutdown(directory));
+    state->signs.standby = has_sign(directory, SEAL_FILE, &file, state) && file.st_mtime != SEAL_TIME;
+    if (state->signs.standby && data_dir_control(directory, &control) && control.state == CONTROL_IN_PRODUCTION)
+        state->signs.broke_off = false; /* no standby has written that: a primary is being copied here */
+    state->signs.restores = !state->signs.standby && restores(directory, state);
+    state->signs.glass_broken = has_sign(directory, "lease_guard.break_glass", &file, state);
+    state->glass_timeline = state->signs.glass_broken && !state->signs.standby ? newest_timeline(directory) : 0;
 }

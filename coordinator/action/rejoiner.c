@@ -86,34 +86,21 @@ static void log_failure(const struct rejoiner *r, const char *reason)
 
 /* --- is there anything to do? --- */
 
-/* A server that was stopped in order is left alone unless a person says so: somebody may be rewriting its directory. */
-static bool is_meant(const struct data_dir_state *state, enum rejoin_scope scope)
-{
-    bool runs = state->life == DATA_DIR_RUNNING;
-
-    if (scope == REJOIN_ORDERED)
-        return true;
-    if (scope == REJOIN_UNFINISHED || state->restores)
-        return false;
-    return state->standby ? runs && scope == REJOIN_STUCK : runs || state->broke_off || scope == REJOIN_ENDED;
-}
-
 static void on_looked(void *ctx, const struct data_dir_state *state, const struct error *err)
 {
     struct rejoiner *r = ctx;
+    bool known = (err == NULL || state->signs.rejoining) && state->signs_errno == 0;
 
     r->look = NULL;
-    if (state->glass_broken && r->scope == REJOIN_ORDERED)
+    if (state->signs.glass_broken && r->scope == REJOIN_ORDERED)
         log_failure(r, "lease_guard.break_glass is in data_dir; remove it, and type coordctl rejoin again");
-    else if (err != NULL && !state->rejoining && r->scope == REJOIN_ORDERED)
+    else if (err != NULL && !state->signs.rejoining && r->scope == REJOIN_ORDERED)
         log_failure(r, err->text);
     else if (state->signs_errno != 0 && r->scope == REJOIN_ORDERED)
         log_failure(r, "some files in data_dir cannot be looked at; check its disk");
-    /* A person may have broken the glass since a try that failed. */
     r->config.looked(r->config.ctx,
-                     !state->glass_broken && state->signs_errno == 0 &&
-                         (state->rejoining || (err == NULL && is_meant(state, r->scope))),
-                     state->rejoining && state->standby ? 0 : state->directory);
+                     known && directory_may_be_rewritten(&state->signs, state->life == DATA_DIR_RUNNING, r->scope),
+                     state->signs.rejoining && state->signs.standby ? 0 : state->directory);
 }
 
 bool rejoiner_runs(const struct rejoiner *r)

@@ -187,11 +187,12 @@ static bool waits_too_long(struct starter *s, const struct data_dir_state *state
 static void on_looked(void *ctx, const struct data_dir_state *state, const struct error *err)
 {
     struct starter *s = ctx;
+    enum directory_start start = directory_start(&state->signs, s->primary);
 
     s->look = NULL;
     /* A failed look may have seen the break-glass file, but it does not show that the file is gone. */
-    if (s->config.glass != NULL && (state->glass_broken || (err == NULL && state->signs_errno == 0)))
-        s->config.glass(s->config.ctx, state->glass_broken, state->glass_timeline);
+    if (s->config.glass != NULL && (state->signs.glass_broken || (err == NULL && state->signs_errno == 0)))
+        s->config.glass(s->config.ctx, state->signs.glass_broken, state->glass_timeline);
     if (is_outdated(s))
         return;
     if (err == NULL && waits_too_long(s, state) && s->kills++ < KILLS_MAX) {
@@ -205,13 +206,12 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
             LOG_LEVEL_WARNING, "server_woken", "service=%s pid=%d reason=%s", s->config.service, (int)state->postmaster,
             "the postmaster was stopped by a signal, so no new client got in; to leave it stopped: coordctl pause");
         look(s, DATA_DIR_WAKE);
-    } else if (state->life == DATA_DIR_RUNNING || (!s->primary && !(state->standby && state->broke_off))) {
-        /* The server is starting or hangs, or was shut down on purpose, or is an old primary that must first be made a standby. */
-        s->said[0] = '\0';
+    } else if (state->life == DATA_DIR_RUNNING || start == START_UNWANTED) {
+        s->said[0] = '\0'; /* a server that runs is starting, or hangs */
     } else if (state->signs_errno != 0) {
         not_started(s, strerror(state->signs_errno),
                     "check the disk of data_dir: some of its files cannot be looked at");
-    } else if (state->glass_broken) {
+    } else if (start == START_GLASS_BROKEN) {
         not_started(s, "the break-glass file is there, so the server would take writes without a lease",
                     "remove lease_guard.break_glass, and start PostgreSQL by hand");
     } else if (state->life == DATA_DIR_ORPHANED) {

@@ -19,7 +19,7 @@ struct starter_config { /* all borrowed until closed */
     const struct allowed_program *program;
     void *ctx;
     void (*started)(void *ctx); /* the program ended well */
-    /* After each look that tells, with glass_broken and glass_timeline of struct data_dir_state; may be NULL. */
+    /* After each look that tells, with signs.glass_broken and glass_timeline of struct data_dir_state; may be NULL. */
     void (*glass)(void *ctx, bool found, uint32_t timeline);
 };
 

@@ -3,16 +3,8 @@
 #ifndef COORD_CORE_REJOIN_H
 #define COORD_CORE_REJOIN_H
 
+#include "core/directory.h"
 #include "core/state.h"
-
-/* Which server is rewritten, when the log allows it. */
-enum rejoin_scope {
-    REJOIN_UNFINISHED,  /* a server whose rejoin was interrupted */
-    REJOIN_OLD_PRIMARY, /* also one that is no standby */
-    REJOIN_ENDED,       /* also a stopped server, if a switchover stopped it */
-    REJOIN_STUCK,       /* also a standby that receives nothing: it may be ahead of the primary for good */
-    REJOIN_ORDERED      /* on an operator's order: also a server that was shut down cleanly */
-};
 
 /* NULL: the server may be rewritten. Else why not, for an operator. `node` is the node beside the server, at `site`. */
 const char *rejoin_objection(const struct state *s, service_id service, site_id site, node_id node);

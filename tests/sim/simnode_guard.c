@@ -159,6 +159,22 @@ static void port_partner(void *ctx, service_id service, instance_id instance, ui
                                                .on = required });
 }
 
+/* A server that is kept off counts as one that a person has shut down. */
+static struct directory_signs signs_of(const struct server *s)
+{
+    return (struct directory_signs){ .standby = s->in_recovery,
+                                     .broke_off = !s->running && !s->ended && !s->switched_off,
+                                     .glass_broken = s->glass_file || s->guard.break_glass,
+                                     .rejoining = s->half_written };
+}
+
+static bool starts(const struct server *s, bool primary)
+{
+    const struct directory_signs signs = signs_of(s);
+
+    return !s->running && !s->host_dead && !s->switched_off && directory_start(&signs, primary) == START_DUE;
+}
+
 struct restart {
     struct simnode *node;
     service_id service;
@@ -171,7 +187,7 @@ static void on_restart(void *ctx)
     const struct restart *r = ctx;
     struct server *s = simnode_server(r->node, r->service);
 
-    if (!s->running && !s->host_dead && !s->switched_off && (r->primary || s->in_recovery)) {
+    if (starts(s, r->primary)) {
         server_start(s);
         arena_enter(&r->node->arena);
         node_server_started(&r->node->node, r->service);
@@ -186,8 +202,7 @@ static void port_restart(void *ctx, service_id service, bool primary)
     struct restart *r;
 
     node_server_glass(&n->node, service, s->glass_file, s->glass_file ? s->wal.timeline : 0);
-    if (s->running || s->host_dead || s->switched_off || !(primary || s->in_recovery) ||
-        !sim_chance(n->world->sim, RESTART_PPM))
+    if (!starts(s, primary) || !sim_chance(n->world->sim, RESTART_PPM))
         return;
     r = sim_alloc(sizeof *r);
     *r = (struct restart){ n, service, primary };
@@ -215,13 +230,11 @@ static void on_is_old(void *ctx)
 {
     const struct rejoin *r = ctx;
     const struct server *s = simnode_server(r->node, r->service);
+    const struct directory_signs signs = signs_of(s);
 
     arena_enter(&r->node->arena);
     node_server_is_old(&r->node->node, r->service,
-                       s->half_written ||
-                           (r->scope != REJOIN_UNFINISHED && s->running && !s->guard.break_glass &&
-                            (!s->in_recovery || r->scope != REJOIN_OLD_PRIMARY)) ||
-                           (!s->running && !s->in_recovery && !s->host_dead && r->scope == REJOIN_ENDED),
+                       !s->host_dead && directory_may_be_rewritten(&signs, s->running, r->scope),
                        s->half_written ? 0 : server_directory(s));
     sim_free(ctx);
 }
@@ -231,13 +244,19 @@ static void port_is_old(void *ctx, service_id service, enum rejoin_scope scope)
     rejoin_later(ctx, service, 50, on_is_old)->scope = scope;
 }
 
+/* coord-rejoin refuses a server that may be the newer one (ask_primary in postgres/rejoin.sh). */
+static bool may_be_newer(const struct server *s, const struct server *primary)
+{
+    return !s->half_written && s->wal.timeline > primary->wal.timeline;
+}
+
 static void on_rejoined(void *ctx)
 {
     const struct rejoin *r = ctx;
     struct server *s = simnode_server(r->node, r->service);
     const struct server *primary = &s->service->servers[r->primary];
     bool done = primary->running && !primary->in_recovery && !primary->process.paused && !s->host_dead &&
-                (s->world->faults_last || sim_chance(s->world->sim, REJOIN_PPM));
+                !may_be_newer(s, primary) && (s->world->faults_last || sim_chance(s->world->sim, REJOIN_PPM));
 
     if (done && !s->running && !s->half_written)
         server_follow(s);
@@ -257,6 +276,8 @@ static void port_rejoin(void *ctx, service_id service, const struct site_config 
     site_id to = rejoin_later(n, service, 8000, on_rejoined)->primary;
 
     (void)primary;
+    if (may_be_newer(s, &s->service->servers[to]))
+        return;
     if (s->ended && server_follows(s, &s->service->servers[to].wal))
         return; /* it has nothing of its own, and stays as it is */
     if (s->running && s->in_recovery &&

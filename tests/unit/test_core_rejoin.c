@@ -175,3 +175,37 @@ TEST_ON(it_does_not_wait_for_the_steps_that_follow_the_first_write, struct core 
     assert_true(operation_active(core_operation(k)));
     assert_null(rejoin_objection(&k->state, APP, A, NODE_A));
 }
+
+/* Bit i: the directory may be rewritten under scope i. */
+static unsigned scopes(struct directory_signs signs, bool runs)
+{
+    unsigned found = 0;
+
+    for (enum rejoin_scope scope = REJOIN_UNFINISHED; scope <= REJOIN_ORDERED; scope++)
+        found |= (unsigned)directory_may_be_rewritten(&signs, runs, scope) << scope;
+    return found;
+}
+
+TEST(each_scope_names_its_own_directories)
+{
+    const unsigned ordered = 1u << REJOIN_ORDERED, all = 2 * ordered - 1, old = all & ~(1u << REJOIN_UNFINISHED);
+
+    assert_int_equal(scopes((struct directory_signs){ 0 }, true), old);
+    assert_int_equal(scopes((struct directory_signs){ .broke_off = true }, false), old);
+    assert_int_equal(scopes((struct directory_signs){ 0 }, false), ordered | 1u << REJOIN_ENDED);
+    assert_int_equal(scopes((struct directory_signs){ .standby = true }, true), ordered | 1u << REJOIN_STUCK);
+    assert_int_equal(scopes((struct directory_signs){ .standby = true, .broke_off = true }, false), ordered);
+    assert_int_equal(scopes((struct directory_signs){ .restores = true }, true), ordered);
+    assert_int_equal(scopes((struct directory_signs){ .rejoining = true, .standby = true }, false), all);
+    assert_int_equal(scopes((struct directory_signs){ .rejoining = true, .glass_broken = true }, true), 0);
+}
+
+TEST(only_the_primary_and_a_crashed_standby_are_started)
+{
+    assert_int_equal(directory_start(&(struct directory_signs){ 0 }, true), START_DUE);
+    assert_int_equal(directory_start(&(struct directory_signs){ .glass_broken = true }, true), START_GLASS_BROKEN);
+    assert_int_equal(directory_start(&(struct directory_signs){ .standby = true, .broke_off = true }, false),
+                     START_DUE);
+    assert_int_equal(directory_start(&(struct directory_signs){ .standby = true }, false), START_UNWANTED);
+    assert_int_equal(directory_start(&(struct directory_signs){ .broke_off = true }, false), START_UNWANTED);
+}

@@ -119,56 +119,57 @@ TEST(what_lies_there_tells_how_the_last_server_ended)
     assert_int_equal(mkdir(control, 0700), 0);
     touch("global/pg_control");
     look(&found);
-    assert_false(found.standby || found.broke_off || found.glass_broken); /* a primary that somebody stopped just now */
+    assert_false(found.signs.standby || found.signs.broke_off ||
+                 found.signs.glass_broken); /* a primary that somebody stopped just now */
     touch("standby.signal");
     touch("lease_guard.break_glass");
     look(&found);
-    assert_true(found.standby && found.glass_broken && !found.broke_off);
+    assert_true(found.signs.standby && found.signs.glass_broken && !found.signs.broke_off);
     (void)snprintf(control, sizeof control, "%s/global/pg_control", folder);
     clock_ahead_s = 1000000000; /* the machine has started since */
     look(&found);
     clock_ahead_s = 0;
-    assert_true(found.broke_off);
+    assert_true(found.signs.broke_off);
     write_state(control, 1); /* shut down */
     look(&found);
-    assert_false(found.broke_off);
+    assert_false(found.signs.broke_off);
     assert_int_equal(data_dir_do(folder, &end, &found, NULL), STATUS_OK); /* nobody runs here */
     assert_true(found.end.known);
     assert_int_equal(found.end.timeline, 7);
     assert_int_equal(found.end.last_record, UINT64_C(0x200000028));
     write_state(control, 4); /* in crash recovery */
     look(&found);
-    assert_true(found.broke_off);
+    assert_true(found.signs.broke_off);
     assert_int_equal(data_dir_do(folder, &end, &found, NULL), STATUS_OK);
     assert_false(found.end.known);
     write_state(control, 2); /* a standby that was shut down */
     look(&found);
-    assert_false(found.broke_off);
+    assert_false(found.signs.broke_off);
     write_state(control, 5); /* killed, and pg_ctlcluster has removed postmaster.pid */
     look(&found);
-    assert_true(found.broke_off);
+    assert_true(found.signs.broke_off);
     write_state(control, 6); /* a primary's: somebody is copying it here */
     look(&found);
-    assert_false(found.broke_off);
+    assert_false(found.signs.broke_off);
     untouch("standby.signal");
     look(&found);
-    assert_true(found.broke_off);
+    assert_true(found.signs.broke_off);
     assert_int_equal(chmod(control, 0640), 0);
     look(&found);
-    assert_true(found.broke_off);
+    assert_true(found.signs.broke_off);
     assert_int_equal(utimensat(AT_FDCWD, control, old, 0), 0); /* as tar does */
     assert_int_equal(statx(AT_FDCWD, control, 0, STATX_BTIME, &born), 0);
     look(&found);
-    assert_int_equal(found.broke_off, (born.stx_mask & STATX_BTIME) == 0);
+    assert_int_equal(found.signs.broke_off, (born.stx_mask & STATX_BTIME) == 0);
     data_dir_signs(folder, true, &found); /* postmaster.pid was copied too */
-    assert_int_equal(found.broke_off, (born.stx_mask & STATX_BTIME) == 0);
+    assert_int_equal(found.signs.broke_off, (born.stx_mask & STATX_BTIME) == 0);
     write_state(control, 6);
     touch("recovery.signal"); /* left from long ago */
     look(&found);
-    assert_false(found.restores);
+    assert_false(found.signs.restores);
     touch("backup_label"); /* a copy that somebody has just made */
     look(&found);
-    assert_true(!found.broke_off && found.restores);
+    assert_true(!found.signs.broke_off && found.signs.restores);
     untouch("recovery.signal");
     untouch("backup_label");
     untouch("lease_guard.break_glass");
@@ -223,7 +224,7 @@ TEST(a_seal_that_finds_no_room_makes_no_standby)
     look(&found);
     untouch("standby.signal");
     assert_int_equal(status, STATUS_FAILED);
-    assert_false(found.standby);
+    assert_false(found.signs.standby);
 }
 
 #define OWNER_UID 61234 /* root may look at every process */
