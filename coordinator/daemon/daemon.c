@@ -279,23 +279,17 @@ static void step_close(struct daemon *d)
         d->handles_open = 1;
         api_destroy(api, on_closed, d);
     } else if (d->aws != NULL) {
-        struct aws *aws = d->aws;
-
+        d->handles_open = 1;
+        aws_close(d->aws, on_closed, d);
         d->aws = NULL;
-        d->handles_open = 1;
-        aws_close(aws, on_closed, d);
     } else if (d->http != NULL) {
-        struct http_client *http = d->http;
-
+        d->handles_open = 1;
+        http_client_close(d->http, on_closed, d);
         d->http = NULL;
-        d->handles_open = 1;
-        http_client_close(http, on_closed, d);
     } else if (d->resolver != NULL) {
-        struct resolver *resolver = d->resolver;
-
-        d->resolver = NULL;
         d->handles_open = 1;
-        resolver_close(resolver, on_closed, d);
+        resolver_close(d->resolver, on_closed, d);
+        d->resolver = NULL;
     } else if (!uv_is_closing((uv_handle_t *)&d->wake)) {
         close_handle(d, (uv_handle_t *)&d->wake);
         close_handle(d, (uv_handle_t *)&d->tick);
