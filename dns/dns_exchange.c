@@ -93,14 +93,12 @@ static bool take_answer(struct dns_exchange *x, const void *bytes, size_t length
     if (status != STATUS_OK) {
         error_set(&x->err, status, "DNS server %s: %s", x->server_text, err.text);
         conclude(x);
-        return true;
-    }
-    if (x->reply.truncated && !by_tcp) {
+    } else if (x->reply.truncated && !by_tcp) {
         udp_close(x);
         tcp_start(x); /* on_tcp_connected continues */
-        return true;
+    } else {
+        conclude(x);
     }
-    conclude(x);
     return true;
 }
 
