@@ -22,7 +22,6 @@ struct prepare_step { /* the first that is not NULL is under way */
     struct child *trial;
     struct session *checkpoint;
     unsigned checkpoint_count;
-    bool cancelled; /* the trial may have passed a moment before */
 };
 
 static void end(struct attempt *a)
@@ -83,14 +82,14 @@ static void on_tried(void *ctx, const struct child_result *result, const struct 
     char reason[ERROR_TEXT_MAX];
 
     p->trial = NULL;
-    if (err == NULL && result->exit_code == 0 && !p->cancelled) {
+    if (err == NULL && result->exit_code == 0 && !a->cancelled) { /* it may have passed just before a cancel */
         begin_checkpoints(a);
         return;
     }
     rejoiner_reason(result, reason, sizeof reason);
     step_failed(a, "this server could not follow %s: %s", TEXT_SHORT(target_of(a)->host, 40),
                 err != NULL    ? err->text
-                : p->cancelled ? "cancelled"
+                : a->cancelled ? "cancelled"
                                : reason);
     end(a);
 }
@@ -165,7 +164,6 @@ static void cancel(struct attempt *a)
 {
     struct prepare_step *p = a->self;
 
-    p->cancelled = true;
     if (p->check != NULL)
         local_fence_cancel(p->check);
     else if (p->trial != NULL)
