@@ -262,10 +262,8 @@ static void on_zone_element(void *ctx, const struct xml_element *e)
 
 bool route53_read_zone(const char *xml, size_t length_bytes, struct route53_zone *out)
 {
-    struct error err = ERROR_NONE;
-
     memset(out, 0, sizeof *out);
-    return xml_read(xml, length_bytes, on_zone_element, out, &err) == STATUS_OK && out->name[0] != '\0';
+    return xml_read(xml, length_bytes, on_zone_element, out, NULL) == STATUS_OK && out->name[0] != '\0';
 }
 
 bool route53_zone_holds(const struct route53_zone *zone, const char *name)
@@ -321,9 +319,8 @@ void route53_read_error(const char *xml, size_t length_bytes, char *out, size_t 
 bool route53_read_change(const char *xml, size_t length_bytes, char *out, size_t capacity_bytes)
 {
     struct answer a = { .code = "" };
-    struct error err = ERROR_NONE;
 
-    if (xml_read(xml, length_bytes, on_answer_element, &a, &err) != STATUS_OK || a.id[0] == '\0')
+    if (xml_read(xml, length_bytes, on_answer_element, &a, NULL) != STATUS_OK || a.id[0] == '\0')
         return false;
     text_set(out, capacity_bytes, "%s (%s)", a.id, a.status);
     return true;

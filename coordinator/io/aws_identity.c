@@ -161,8 +161,7 @@ static bool put_keys(struct aws_keys *out, const char *id, const char *secret, c
 /* Reads the JSON with keys that an instance, a container or a credential_process gives. */
 static bool read_document(struct identity *i, const char *body, size_t length_bytes)
 {
-    struct error err = ERROR_NONE;
-    struct json_t *document = json_read(body, length_bytes, &err);
+    struct json_t *document = json_read(body, length_bytes, NULL);
     const char *token = document != NULL ? json_look_text(document, "Token") : NULL;
     bool good = document != NULL && put_keys(&i->fresh, json_look_text(document, "AccessKeyId"),
                                              json_look_text(document, "SecretAccessKey"),
@@ -207,11 +206,10 @@ static void on_element(void *ctx, const struct xml_element *e)
 static bool read_sts(struct identity *i, const char *body, size_t length_bytes, char *why, size_t why_bytes)
 {
     struct sts_answer *a = calloc(1, sizeof *a);
-    struct error err = ERROR_NONE;
     bool good;
 
     ASSERT(a != NULL);
-    good = xml_read(body, length_bytes, on_element, a, &err) == STATUS_OK &&
+    good = xml_read(body, length_bytes, on_element, a, NULL) == STATUS_OK &&
            put_keys(&i->fresh, a->id, a->secret, a->token, a->until);
     text_set(i->new_who, sizeof i->new_who, "%s", a->arn);
     sigv4_cut_token(a->message);
