@@ -54,9 +54,8 @@ struct aws {
     struct http_client *http;
     struct child_config child;
     struct identity *first;
-    int64_t ahead_s; /* Amazon's clock minus this host's */
-    bool closing;
-    void (*closed)(void *ctx);
+    int64_t ahead_s;           /* Amazon's clock minus this host's */
+    void (*closed)(void *ctx); /* NULL: not closing */
     void *closed_ctx;
 };
 
@@ -231,7 +230,7 @@ static void on_answer(void *ctx, const struct http_response *response, const str
     char why[300];
 
     i->http = NULL;
-    if (i->aws->closing) {
+    if (i->aws->closed != NULL) {
         close_when_idle(i->aws);
     } else if (err != NULL) {
         fail_with(i, err->status, err->text);
@@ -316,7 +315,7 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
     char why[80];
 
     i->child = NULL;
-    if (i->aws->closing) {
+    if (i->aws->closed != NULL) {
         close_when_idle(i->aws);
     } else if (err != NULL) {
         fail_with(i, err->status, err->text);
@@ -501,7 +500,6 @@ static void close_when_idle(struct aws *aws)
 
 void aws_close(struct aws *aws, void (*closed)(void *ctx), void *ctx)
 {
-    aws->closing = true;
     aws->closed = closed;
     aws->closed_ctx = ctx;
     (void)uv_timer_stop(&aws->timer); /* no renewal may begin while the canceled ones end */
