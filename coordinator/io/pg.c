@@ -350,14 +350,11 @@ static void on_timer(uv_timer_t *timer)
     finish(pg);
 }
 
-/* Notices are not errors; only the fact that there was a warning is kept. */
+/* Notices are not errors, and libpq's own receiver would print them. */
 static void on_notice(void *arg, const PGresult *notice)
 {
-    struct pg *pg = arg;
-    const char *severity = PQresultErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
-
-    if (severity != NULL && strcmp(severity, "WARNING") == 0)
-        pg->collect.result.warned = true;
+    (void)arg;
+    (void)notice;
 }
 
 struct pg *pg_create(uv_loop_t *loop)
@@ -396,7 +393,7 @@ void pg_connect_begin(struct pg *pg, const char *conninfo, const char *options, 
     else {
         (void)PQsetErrorVerbosity(pg->conn,
                                   PQERRORS_VERBOSE); /* the only way to the SQLSTATE of a refused connection */
-        (void)PQsetNoticeReceiver(pg->conn, on_notice, pg);
+        (void)PQsetNoticeReceiver(pg->conn, on_notice, NULL);
         if (watch_start(pg, UV_WRITABLE) == STATUS_OK)
             return; /* on_socket or on_timer continues */
     }

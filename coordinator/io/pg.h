@@ -26,7 +26,6 @@ struct pg; /* opaque: owns the connection, a timer and the watch of its socket *
 /* Texts as the server sent them. Never NULL in a callback; without rows when err is set. Lives until the callback returns. */
 struct pg_result {
     char sqlstate[6]; /* of the server's error; "" when the server reported none */
-    bool warned;      /* a WARNING came with it: "committed locally, but might not have been replicated" is one */
     uint32_t row_count;
     uint32_t column_count;
     const char *cells[PG_ROWS_MAX][PG_COLUMNS_MAX]; /* NULL is SQL's null */

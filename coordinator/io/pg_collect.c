@@ -7,7 +7,6 @@
 void pg_collect_reset(struct pg_collect *c)
 {
     memset(c->result.sqlstate, 0, sizeof c->result.sqlstate);
-    c->result.warned = false;
     c->result.row_count = 0;
     c->result.column_count = 0;
     c->err = ERROR_NONE;

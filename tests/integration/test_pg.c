@@ -18,7 +18,6 @@ struct outcome {
     struct error err;
     char sqlstate[6];
     uint32_t row_count;
-    bool warned;
     char first[128];
     char second[128];
     bool second_null;
@@ -40,7 +39,6 @@ static void on_answer(void *ctx, const struct pg_result *result, const struct er
 
     on_connected(ctx, result->sqlstate, err);
     o->row_count = result->row_count;
-    o->warned = result->warned;
     if (result->row_count > 0 && result->cells[0][0] != NULL)
         (void)snprintf(o->first, sizeof o->first, "%s", result->cells[0][0]);
     if (result->row_count > 0 && result->column_count > 1) {
@@ -146,11 +144,9 @@ TEST(an_sql_error_leaves_the_connection_open)
     assert_int_equal(o.row_count, 0);
     assert_string_equal(o.err.text, "division by zero [22012]");
     assert_true(pg_is_open(pg));
-    o = query(pg, "DO $$BEGIN RAISE WARNING 'careful'; END$$", NULL, 0, STATUS_OK);
-    assert_true(o.warned);
+    (void)query(pg, "DO $$BEGIN RAISE WARNING 'careful'; END$$", NULL, 0, STATUS_OK);
     o = query(pg, "SELECT 42", NULL, 0, STATUS_OK);
     assert_string_equal(o.first, "42");
-    assert_false(o.warned);
     destroy_pg(pg);
 }
 
