@@ -190,8 +190,7 @@ static void tcp_start(struct dns_exchange *x)
         return;
     }
     x->tcp_tried = true;
-    failed = uv_tcp_init(uv_handle_get_loop((uv_handle_t *)&x->timer), &x->tcp);
-    ASSERT(failed == 0);
+    ASSERT(uv_tcp_init(x->timer.loop, &x->tcp) == 0);
     x->tcp.data = x;
     x->tcp_open = true;
     x->open_count++;
@@ -218,9 +217,9 @@ static void on_udp_read(uv_udp_t *udp, ssize_t n, const uv_buf_t *buf, const str
 static void udp_start(struct dns_exchange *x)
 {
     uv_buf_t buf = uv_buf_init((char *)x->message.bytes, (unsigned)x->message.length);
-    int failed = uv_udp_init(uv_handle_get_loop((uv_handle_t *)&x->timer), &x->udp);
+    int failed;
 
-    ASSERT(failed == 0);
+    ASSERT(uv_udp_init(x->timer.loop, &x->udp) == 0);
     x->udp.data = x;
     x->udp_open = true;
     x->open_count++;

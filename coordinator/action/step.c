@@ -176,12 +176,9 @@ void step_pause_init(struct step_pause *p, struct attempt *a)
 
 void step_pause_begin(struct step_pause *p, uint32_t pause_ms, void (*then)(struct attempt *a))
 {
-    int rc;
-
     p->then = then;
     p->under_way = true;
-    rc = uv_timer_start(&p->timer, on_pause, pause_ms, 0);
-    ASSERT(rc == 0);
+    ASSERT(uv_timer_start(&p->timer, on_pause, pause_ms, 0) == 0);
 }
 
 bool step_pause_stop(struct step_pause *p)

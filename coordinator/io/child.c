@@ -251,9 +251,7 @@ static void on_late(uv_timer_t *timer)
 
 static void late_timer_arm(struct child *c, uint64_t left_ms)
 {
-    int failed = uv_timer_start(&c->timer, on_late, left_ms + c->grace_ms + SUPERVISOR_LATE_MS, 0);
-
-    ASSERT(failed == 0);
+    ASSERT(uv_timer_start(&c->timer, on_late, left_ms + c->grace_ms + SUPERVISOR_LATE_MS, 0) == 0);
 }
 
 static void on_alloc(uv_handle_t *handle, size_t suggested_bytes, uv_buf_t *buf)

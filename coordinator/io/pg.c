@@ -154,9 +154,7 @@ static void finish(struct pg *pg)
 
 static void timer_set(struct pg *pg, uint32_t after_ms)
 {
-    int failed = uv_timer_start(&pg->timer, on_timer, after_ms, 0);
-
-    ASSERT(failed == 0); /* only a closing timer does not start */
+    ASSERT(uv_timer_start(&pg->timer, on_timer, after_ms, 0) == 0); /* only a closing timer does not start */
 }
 
 /* Lets the loop call finish() in its next round. */
