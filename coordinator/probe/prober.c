@@ -28,29 +28,22 @@ struct prober {
     char shared_by[SERVICES_MAX][NAME_MAX_BYTES]; /* one snapshot may remove a service, and add another in its place */
     struct target *targets[SERVICES_MAX][SITES_MAX];
     struct login_pace pace;
-    struct trying *trying;  /* the newest first */
-    uv_timer_t timer;       /* runs from the start of a trial until the next may begin */
-    unsigned closing_count; /* targets that are closing, trials, and the timer while it closes */
-    bool closing;
-    void (*closed)(void *ctx);
+    struct trying *trying;     /* the newest first */
+    uv_timer_t timer;          /* runs from the start of a trial until the next may begin */
+    unsigned closing_count;    /* targets that are closing, trials, and the timer while it closes */
+    void (*closed)(void *ctx); /* NULL: not closing */
     void *closed_ctx;
 };
-
-static void maybe_closed(struct prober *p)
-{
-    if (!p->closing || p->closing_count > 0)
-        return;
-    if (p->closed != NULL)
-        p->closed(p->closed_ctx);
-    free(p);
-}
 
 static void on_part_closed(void *ctx)
 {
     struct prober *p = ctx;
 
     p->closing_count--;
-    maybe_closed(p);
+    if (p->closed == NULL || p->closing_count > 0)
+        return;
+    p->closed(p->closed_ctx);
+    free(p);
 }
 
 static void forget(struct prober *p, struct target **slot)
@@ -114,7 +107,7 @@ void prober_on_state(struct prober *p)
     const struct state *s = p->config.state(p->config.ctx);
     bool changed = p->config_version != s->config_version;
 
-    ASSERT(!p->closing);
+    ASSERT(p->closed == NULL);
     p->config_version = s->config_version;
     for (unsigned i = 0; i < SERVICES_MAX; i++) {
         if (changed)
@@ -223,8 +216,7 @@ static void on_tried(void *ctx, const struct error *err)
     *link = t->next;
     t->done(t->ctx, err);
     free(t);
-    p->closing_count--;
-    maybe_closed(p);
+    on_part_closed(p);
 }
 
 static void begin_next_trial(uv_timer_t *timer)
@@ -245,7 +237,7 @@ void prober_try(struct prober *p, const struct site_config *place, bool leads, p
     struct trying *t = calloc(1, sizeof *t);
 
     ASSERT(t != NULL);
-    ASSERT(!p->closing);
+    ASSERT(p->closed == NULL);
     *t = (struct trying){ .prober = p, .next = p->trying, .place = *place, .leads = leads, .done = done, .ctx = ctx };
     p->trying = t;
     p->closing_count++;
@@ -265,7 +257,6 @@ static void on_timer_closed(uv_handle_t *timer)
 
 void prober_close(struct prober *p, void (*closed)(void *ctx), void *ctx)
 {
-    p->closing = true;
     p->closed = closed;
     p->closed_ctx = ctx;
     p->closing_count++;
