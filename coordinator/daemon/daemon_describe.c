@@ -145,32 +145,34 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
             return;
         }
     }
-    if (guard != NULL && daemon_volume_fails(guard))
+    if (guard == NULL)
+        return;
+    if (daemon_volume_fails(guard))
         text_set(out, capacity_bytes, "a tablespace of %s at %s does not answer: repair its mount", name,
                  d->config->site);
-    else if (guard != NULL && guard->volumes_found.empty[0] != '\0')
+    else if (guard->volumes_found.empty[0] != '\0')
         text_set(out, capacity_bytes,
                  "for %s at %s, the tablespace in %s is empty: stop PostgreSQL, and mount that volume", name,
                  d->config->site, guard->volumes_found.empty);
-    else if (guard != NULL && guard->flaw[0] != '\0')
+    else if (guard->flaw[0] != '\0')
         text_set(out, capacity_bytes, "a failover of %s to %s may not work: %s", name, d->config->site, guard->flaw);
-    else if (guard != NULL && guard->unfenceable[0] != '\0')
+    else if (guard->unfenceable[0] != '\0')
         text_set(out, capacity_bytes, "after a crash, the server of %s at %s may be neither started nor fenced: %s",
                  name, d->config->site, guard->unfenceable);
-    else if (guard != NULL && guard->names_flaw[0] != '\0' && leads_with_partner(d, service))
+    else if (guard->names_flaw[0] != '\0' && leads_with_partner(d, service))
         text_set(out, capacity_bytes, "the writes of %s at %s would hang if its synchronous standby failed: %s", name,
                  d->config->site, guard->names_flaw);
-    else if (guard != NULL && guard->bin_dir.flaw[0] != '\0')
+    else if (guard->bin_dir.flaw[0] != '\0')
         text_set(out, capacity_bytes,
                  "the server of %s at %s cannot be started again, switched over or made a standby: %s. Correct "
                  "that in %s, and restart coordd",
                  name, d->config->site, guard->bin_dir.flaw, d->config->allowed.file);
-    else if (guard != NULL && guard->rejoiner != NULL && guard->boxed_in)
+    else if (guard->rejoiner != NULL && guard->boxed_in)
         text_set(out, capacity_bytes,
                  "the server of %s at %s cannot be made a standby after a move: let coordd write in the folder above "
                  "its data_dir",
                  name, d->config->site);
-    else if (guard != NULL && guard->rejoiner != NULL && rejoiner_flaw(guard->rejoiner)[0] != '\0')
+    else if (guard->rejoiner != NULL && rejoiner_flaw(guard->rejoiner)[0] != '\0')
         text_set(out, capacity_bytes, "the server of %s at %s could not follow %s", name, d->config->site,
                  rejoiner_flaw(guard->rejoiner));
 }
