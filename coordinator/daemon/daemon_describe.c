@@ -195,7 +195,7 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
         text_set(out, capacity_bytes,
                  "the backups of %s lack WAL from before a move. Archive the files in %s.lost/unarchived at %s, or "
                  "take a new base backup; then delete that directory",
-                 name, d->config->local[guard - d->guards].data_dir, d->config->site);
+                 name, guard->local->data_dir, d->config->site);
     else if (prober_unlike_primary(d->prober, service, own, unlike, sizeof unlike))
         text_set(out, capacity_bytes, "after a move to %s, %s %s", d->config->site, name, unlike);
     else if (guard != NULL && guard->rejoiner == NULL && config->replication == REPLICATION_SYNC &&

@@ -43,7 +43,7 @@ void daemon_glass_search(struct daemon *d)
         if (g->client == NULL || g->glass_look != NULL || clock_now_us() - g->glass_us < LOOK_US)
             continue;
         g->glass_us = clock_now_us();
-        g->glass_look = data_dir_job_begin(&d->loop, &order, d->config->local[i].data_dir, on_looked, g);
+        g->glass_look = data_dir_job_begin(&d->loop, &order, g->local->data_dir, on_looked, g);
     }
     tell_node(d);
 }

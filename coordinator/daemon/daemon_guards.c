@@ -168,7 +168,7 @@ static void on_status(void *ctx, const struct guard_answer *answer, const struct
     }
     guard->looks_for = a;
     guard->looking = data_dir_job_begin(&d->loop, &(struct data_dir_order){ DATA_DIR_HOLDS, .pid = answer->peer_pid },
-                                        d->config->local[guard - d->guards].data_dir, on_looked, guard);
+                                        guard->local->data_dir, on_looked, guard);
 }
 
 static void guard_status(void *ctx, service_id service, uint64_t token)
@@ -276,9 +276,7 @@ static void restart(void *ctx, service_id service, bool primary)
 /* SERVICE_NONE: the guard's service is not in the configuration now. */
 static service_id service_of(const struct daemon_guard *guard)
 {
-    const struct daemon *d = guard->daemon;
-
-    return state_service(d->node.state, d->config->local[guard - d->guards].service);
+    return state_service(guard->daemon->node.state, guard->local->service);
 }
 
 static void on_started(void *ctx)
@@ -305,8 +303,10 @@ static void on_hung_up(void *ctx)
         node_server_hung_up(&guard->daemon->node, service_of(guard));
 }
 
-static struct starter *starter_of(struct daemon *d, const struct local_server *local, const struct child_config *child)
+static struct starter *starter_of(struct daemon_guard *guard, const struct child_config *child)
 {
+    struct daemon *d = guard->daemon;
+    const struct local_server *local = guard->local;
     struct allowed_lack lack;
     struct starter_config config = { .loop = &d->loop,
                                      .child = *child,
@@ -315,7 +315,7 @@ static struct starter *starter_of(struct daemon *d, const struct local_server *l
                                      .data_dir = local->data_dir,
                                      .bin_dir = local->bin_dir,
                                      .program = allowed_program(&d->config->allowed, local->start, &lack),
-                                     .ctx = &d->guards[local - d->config->local],
+                                     .ctx = guard,
                                      .started = on_started,
                                      .glass = on_glass };
 
@@ -385,9 +385,10 @@ static void on_rejoined(void *ctx, bool done)
         node_server_rejoined(&guard->daemon->node, service_of(guard), done);
 }
 
-static struct rejoiner *rejoiner_of(struct daemon *d, const struct local_server *local,
-                                    const struct child_config *child)
+static struct rejoiner *rejoiner_of(struct daemon_guard *guard, const struct child_config *child)
 {
+    struct daemon *d = guard->daemon;
+    const struct local_server *local = guard->local;
     const struct config_tls *tls = &d->config->tls;
     struct allowed_lack lack;
     struct rejoiner_config config = { .loop = &d->loop,
@@ -402,7 +403,7 @@ static struct rejoiner *rejoiner_of(struct daemon *d, const struct local_server 
                                       .authority =
                                           tls->postgres_authority[0] != '\0' ? tls->postgres_authority : tls->authority,
                                       .start = allowed_program(&d->config->allowed, local->start, &lack),
-                                      .ctx = &d->guards[local - d->config->local],
+                                      .ctx = guard,
                                       .looked = on_looked_for_old,
                                       .rejoined = on_rejoined };
 
@@ -423,54 +424,58 @@ void daemon_guard_ports(struct node_ports *ports)
 void daemon_guards_open(struct daemon *d, const struct child_config *child)
 {
     for (unsigned i = 0; i < d->config->local_count; i++) {
-        if (d->config->local[i].guard_socket[0] == '\0')
+        const struct local_server *local = &d->config->local[i];
+        struct daemon_guard *guard = &d->guards[i];
+
+        if (local->guard_socket[0] == '\0')
             continue;
-        d->guards[i].client = guard_client_create(&d->loop, d->config->local[i].guard_socket);
-        ASSERT(d->guards[i].client != NULL); /* config.c bounds the path */
-        guard_client_on_hang_up(d->guards[i].client, on_hung_up, &d->guards[i]);
-        d->guards[i].daemon = d;
-        d->guards[i].bin_dir = (struct daemon_bin_dir){ .path = d->config->local[i].bin_dir, .config = *child };
-        d->guards[i].starter = starter_of(d, &d->config->local[i], child);
-        d->guards[i].login = pg_create(&d->loop);
-        pg_set_patient(d->guards[i].login);
-        d->guards[i].standby_names = standby_names_create(&d->loop, d->config->local[i].conninfo);
-        d->guards[i].rejoiner = rejoiner_of(d, &d->config->local[i], child);
+        guard->client = guard_client_create(&d->loop, local->guard_socket);
+        ASSERT(guard->client != NULL); /* config.c bounds the path */
+        guard_client_on_hang_up(guard->client, on_hung_up, guard);
+        guard->daemon = d;
+        guard->local = local;
+        guard->bin_dir = (struct daemon_bin_dir){ .path = local->bin_dir, .config = *child };
+        guard->starter = starter_of(guard, child);
+        guard->login = pg_create(&d->loop);
+        pg_set_patient(guard->login);
+        guard->standby_names = standby_names_create(&d->loop, local->conninfo);
+        guard->rejoiner = rejoiner_of(guard, child);
     }
     daemon_glass_search(d);
 }
 
 void daemon_guards_close(struct daemon *d, void (*closed)(void *ctx))
 {
-    for (unsigned i = 0; i < d->config->local_count; i++) {
-        if (d->guards[i].client == NULL)
+    for (struct daemon_guard *guard = d->guards; guard < d->guards + d->config->local_count; guard++) {
+        if (guard->client == NULL)
             continue;
-        if (d->guards[i].looking != NULL)
-            data_dir_job_abandon(d->guards[i].looking);
-        if (d->guards[i].login_look != NULL)
-            data_dir_job_abandon(d->guards[i].login_look);
-        if (d->guards[i].volumes != NULL)
-            data_dir_job_abandon(d->guards[i].volumes);
-        if (d->guards[i].glass_look != NULL)
-            data_dir_job_abandon(d->guards[i].glass_look);
-        free(d->guards[i].looks_for);
+        if (guard->looking != NULL)
+            data_dir_job_abandon(guard->looking);
+        if (guard->login_look != NULL)
+            data_dir_job_abandon(guard->login_look);
+        if (guard->volumes != NULL)
+            data_dir_job_abandon(guard->volumes);
+        if (guard->glass_look != NULL)
+            data_dir_job_abandon(guard->glass_look);
+        free(guard->looks_for);
         d->handles_open++;
-        guard_client_destroy(d->guards[i].client, closed, d);
-        d->guards[i].client = NULL;
+        guard_client_destroy(guard->client, closed, d);
+        guard->client = NULL;
         d->handles_open++;
-        pg_destroy(d->guards[i].login, closed, d);
+        pg_destroy(guard->login, closed, d);
         d->handles_open++;
-        standby_names_destroy(d->guards[i].standby_names, closed, d);
+        standby_names_destroy(guard->standby_names, closed, d);
         d->handles_open++;
-        daemon_bin_dir_close(&d->guards[i].bin_dir, closed, d);
-        if (d->guards[i].starter != NULL) {
+        daemon_bin_dir_close(&guard->bin_dir, closed, d);
+        if (guard->starter != NULL) {
             d->handles_open++;
-            starter_close(d->guards[i].starter, closed, d);
-            d->guards[i].starter = NULL;
+            starter_close(guard->starter, closed, d);
+            guard->starter = NULL;
         }
-        if (d->guards[i].rejoiner != NULL) {
+        if (guard->rejoiner != NULL) {
             d->handles_open++;
-            rejoiner_close(d->guards[i].rejoiner, closed, d);
-            d->guards[i].rejoiner = NULL;
+            rejoiner_close(guard->rejoiner, closed, d);
+            guard->rejoiner = NULL;
         }
     }
 }

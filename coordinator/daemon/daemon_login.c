@@ -116,9 +116,9 @@ static void on_backend(void *ctx, const struct data_dir_state *state, const stru
         guard->boxed_in = state->boxed_in;
         guard->login_own = true;
         if (clock_now_us() >= guard->inspect_due_us)
-            guard->login_look = data_dir_job_begin(
-                &guard->daemon->loop, &(struct data_dir_order){ .action = DATA_DIR_INSPECT },
-                guard->daemon->config->local[guard - guard->daemon->guards].data_dir, on_inspected, guard);
+            guard->login_look =
+                data_dir_job_begin(&guard->daemon->loop, &(struct data_dir_order){ .action = DATA_DIR_INSPECT },
+                                   guard->local->data_dir, on_inspected, guard);
         daemon_bin_dir_try(&guard->bin_dir, &guard->daemon->loop, pg_major(guard->login));
         pg_query_begin(guard->login, upkeep_obstacle_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_rights, guard);
         return;
@@ -147,8 +147,7 @@ static bool keeps_out(const char *sqlstate, const struct error *err)
 static void on_login(void *ctx, const char *sqlstate, const struct error *err)
 {
     struct daemon_guard *guard = ctx;
-    const struct local_server *local = &guard->daemon->config->local[guard - guard->daemon->guards];
-    const char *service = local->service;
+    const char *service = guard->local->service;
 
     guard->login_failures = err == NULL || text_equal(sqlstate, STARTS_OR_STOPS) ? 0 : guard->login_failures + 1;
     guard->login_unreached = err != NULL && err->status == STATUS_UNREACHABLE;
@@ -158,7 +157,7 @@ static void on_login(void *ctx, const char *sqlstate, const struct error *err)
     if (err == NULL)
         guard->login_look = data_dir_job_begin(
             &guard->daemon->loop, &(struct data_dir_order){ DATA_DIR_HOLDS, .pid = pg_backend(guard->login) },
-            local->data_dir, on_backend, guard);
+            guard->local->data_dir, on_backend, guard);
     else if (keeps_out(sqlstate, err))
         guard->login_found = OBSTACLE_LOGIN;
     else if (!guard->login_unreached && guard->login_failures < LOGIN_FAILURES)
@@ -197,8 +196,7 @@ void daemon_try_login(struct daemon_guard *guard, const char *slot)
     }
     text_set(guard->login_slot, sizeof guard->login_slot, "%s", slot);
     guard->login_due_us = now_us + LOGIN_PERIOD_US;
-    pg_connect_begin(guard->login, guard->daemon->config->local[guard - guard->daemon->guards].conninfo,
-                     SESSION_OPTIONS, LOGIN_TIMEOUT_MS, on_login, guard);
+    pg_connect_begin(guard->login, guard->local->conninfo, SESSION_OPTIONS, LOGIN_TIMEOUT_MS, on_login, guard);
 }
 
 static void on_volumes(void *ctx, const struct data_dir_state *state, const struct error *err)
@@ -224,7 +222,7 @@ void daemon_try_volumes(struct daemon_guard *guard)
         guard->volumes_missed++;
     else
         guard->volumes = data_dir_job_begin(&d->loop, &(struct data_dir_order){ .action = DATA_DIR_VOLUMES },
-                                            d->config->local[guard - d->guards].data_dir, on_volumes, guard);
+                                            guard->local->data_dir, on_volumes, guard);
 }
 
 bool daemon_volume_fails(const struct daemon_guard *guard)
