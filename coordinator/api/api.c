@@ -113,7 +113,7 @@ void api_get_primary(const struct api_call *c)
     if (why != NULL)
         text_set(text, sizeof text, "%s\n", why);
     else
-        text_set(text, sizeof text, "primary epoch=%" PRIu64 "\n", api_state(c->api)->services[c->service].lease.epoch);
+        text_set(text, sizeof text, "primary epoch=%" PRIu64 "\n", c->svc->lease.epoch);
     answer_text(c->x, code, text);
 }
 
@@ -121,22 +121,20 @@ void api_get_primary(const struct api_call *c)
  * says yes for no site: so a cut-off node at the old site stops drawing traffic before another site is promoted. */
 void api_get_dns(const struct api_call *c)
 {
-    const struct state *s = api_state(c->api);
-    const struct service *svc = &s->services[c->service];
-    site_id site = state_site(s, c->part[3]);
+    site_id site = state_site(c->s, c->part[3]);
     char text[60];
 
-    if (site == SITE_NONE || service_config_site(&svc->config, site) == NULL) {
-        api_refuse(c->x, STATUS_NOT_FOUND, "coordctl config show", "%s has no site '%s'", svc->config.name,
+    if (site == SITE_NONE || service_config_site(&c->svc->config, site) == NULL) {
+        api_refuse(c->x, STATUS_NOT_FOUND, "coordctl config show", "%s has no site '%s'", c->svc->config.name,
                    TEXT_SHORT(c->part[3], 40));
-    } else if (svc->primary == SITE_NONE) {
+    } else if (c->svc->primary == SITE_NONE) {
         answer_text(c->x, 503, "not known: no site has had the lease yet\n");
     } else if (!c->api->hooks.place_known(c->api->hooks.ctx, c->service)) {
         answer_text(c->x, 503, "not known: this node has had no news from a leader for longer than the lease's ttl\n");
-    } else if (svc->primary != site) {
+    } else if (c->svc->primary != site) {
         answer_text(c->x, 503, "elsewhere\n");
     } else {
-        text_set(text, sizeof text, "here epoch=%" PRIu64 "\n", svc->lease.epoch);
+        text_set(text, sizeof text, "here epoch=%" PRIu64 "\n", c->svc->lease.epoch);
         answer_text(c->x, 200, text);
     }
 }
@@ -272,7 +270,7 @@ static bool read_service(const struct api_call *c, service_id *out)
 {
     const char *name = http_parameter(c->request, "service");
 
-    *out = name != NULL ? state_service(api_state(c->api), name) : SERVICE_NONE;
+    *out = name != NULL ? state_service(c->s, name) : SERVICE_NONE;
     if (name == NULL || *out != SERVICE_NONE)
         return true;
     api_refuse(c->x, STATUS_NOT_FOUND, "coordctl status", "there is no service '%s'", name);
@@ -281,7 +279,6 @@ static bool read_service(const struct api_call *c, service_id *out)
 
 void api_get_events(const struct api_call *c)
 {
-    const struct state *s = api_state(c->api);
     service_id service;
     uint64_t since = 0, last = UINT64_MAX, span_ms = UINT64_MAX, follow = 0, from;
     struct json_t *body, *list;
@@ -289,7 +286,7 @@ void api_get_events(const struct api_call *c)
     if (!read_number(c, "since", &since) || !read_number(c, "last", &last) || !read_number(c, "span_ms", &span_ms) ||
         !read_number(c, "follow", &follow) || !read_service(c, &service))
         return;
-    from = since_of(s, service, last, span_ms);
+    from = since_of(c->s, service, last, span_ms);
     since = from > since ? from : since;
     if (follow != 0) {
         follow_events(c->api, c->x, c->request, since, service);
@@ -297,11 +294,11 @@ void api_get_events(const struct api_call *c)
     }
     body = json_make_object();
     list = json_make_array();
-    for (uint64_t n = first_number(s, since); n <= s->events.last_number; n++)
-        if (wanted(event_get(s, n), service))
-            json_append(list, api_view_event(s, event_get(s, n)));
+    for (uint64_t n = first_number(c->s, since); n <= c->s->events.last_number; n++)
+        if (wanted(event_get(c->s, n), service))
+            json_append(list, api_view_event(c->s, event_get(c->s, n)));
     json_put(body, "events", list);
-    json_put_int(body, "next", (int64_t)s->events.last_number);
+    json_put_int(body, "next", (int64_t)c->s->events.last_number);
     api_answer(c->x, 200, body);
 }
 
@@ -309,7 +306,6 @@ void api_get_events(const struct api_call *c)
 
 void api_get_incidents(const struct api_call *c)
 {
-    const struct state *s = api_state(c->api);
     service_id only;
     struct json_t *body, *list;
 
@@ -317,13 +313,13 @@ void api_get_incidents(const struct api_call *c)
         return;
     body = json_make_object();
     list = json_make_array();
-    for (unsigned i = 0; i < s->service_end; i++)
-        if (s->services[i].present && operation_active(&s->services[i].operation) &&
+    for (unsigned i = 0; i < c->s->service_end; i++)
+        if (c->s->services[i].present && operation_active(&c->s->services[i].operation) &&
             (only == SERVICE_NONE || only == i))
-            json_append(list, api_view_operation(s, &s->services[i].operation, false, api_now_ms(c->api)));
-    for (uint32_t back = 1; api_incident(s, back) != NULL; back++)
-        if (only == SERVICE_NONE || only == api_incident(s, back)->service)
-            json_append(list, api_view_operation(s, api_incident(s, back), false, s->now_ms));
+            json_append(list, api_view_operation(c->s, &c->s->services[i].operation, false, api_now_ms(c->api)));
+    for (uint32_t back = 1; api_incident(c->s, back) != NULL; back++)
+        if (only == SERVICE_NONE || only == api_incident(c->s, back)->service)
+            json_append(list, api_view_operation(c->s, api_incident(c->s, back), false, c->s->now_ms));
     json_put(body, "incidents", list);
     api_answer(c->x, 200, body);
 }
@@ -351,7 +347,7 @@ const struct operation *api_operation_named(const struct api_call *c)
 
     if (!number_named(c, &id))
         return NULL;
-    op = api_find_operation(api_state(c->api), id);
+    op = api_find_operation(c->s, id);
     if (op == NULL)
         refuse_number(c, id);
     return op;

@@ -95,9 +95,9 @@ char *api_config_text(const struct state *s, const struct service *only)
 void api_config_get(const struct api_call *c)
 {
     struct json_t *body = json_make_object();
-    char *yaml = api_config_text(api_state(c->api), NULL);
+    char *yaml = api_config_text(c->s, NULL);
 
-    json_put_int(body, "version", (int64_t)api_state(c->api)->config_version);
+    json_put_int(body, "version", (int64_t)c->s->config_version);
     json_put_text(body, "yaml", yaml);
     free(yaml);
     api_answer(c->x, 200, body);
@@ -440,7 +440,7 @@ void api_config_apply(const struct api_call *c)
     a->x = c->x;
     a->in.base_version = NO_BASE;
     api_who(c->request, a->who);
-    if (api_state(c->api)->cluster_id == 0)
+    if (c->s->cluster_id == 0)
         api_refuse(c->x, STATUS_NO_LEADER, "wait until the nodes have elected a leader; coordctl status",
                    "the cluster has no first entry yet: its sites are not known");
     else if (body == NULL || json_to_record(body, &apply_record, &a->in, &err) != STATUS_OK)

@@ -135,7 +135,7 @@ static void on_check_started(struct api_submission *submission)
 
 static bool choose_site(const struct api_call *c, const char *name, site_id *site)
 {
-    return api_choose_site(c, name, gates_best_target(api_state(c->api), c->service, api_now_ms(c->api)), site);
+    return api_choose_site(c, name, gates_best_target(c->s, c->service, api_now_ms(c->api)), site);
 }
 
 void api_drill_check(const struct api_call *c)
@@ -144,7 +144,7 @@ void api_drill_check(const struct api_call *c)
     struct command_operation_start *start = &submission.command.operation_start;
     struct api_body in;
 
-    command_start(&submission.command, api_state(c->api), c->service, OPERATION_RUNBOOK, SITE_NONE);
+    command_start(&submission.command, c->s, c->service, OPERATION_RUNBOOK, SITE_NONE);
     if (!api_read_body(c, "", "site reason", &in) || !choose_site(c, in.site, &start->to))
         return;
     text_set(start->runbook, sizeof start->runbook, "%s", drill_part_word(PART_CHECK));
@@ -165,14 +165,13 @@ void api_drill_start(const struct api_call *c)
     start->soak_ms = (uint32_t)in.soak_ms;
     start->by_hand = in.stay;
     text_set(start->reason, sizeof start->reason, "%s", in.reason[0] != '\0' ? in.reason : "practice");
-    text_set(submission.fix, sizeof submission.fix, "coordctl drill check %s",
-             api_state(c->api)->services[c->service].config.name);
+    text_set(submission.fix, sizeof submission.fix, "coordctl drill check %s", c->svc->config.name);
     api_submit(c, &submission);
 }
 
 void api_drill_stop(const struct api_call *c)
 {
-    operation_id id = api_state(c->api)->services[c->service].drill.id;
+    operation_id id = c->svc->drill.id;
     struct api_submission submission = { .command = { .kind = COMMAND_DRILL_STOP, .drill_stop.drill = id },
                                          .done = on_drill_changed };
     struct api_body in;

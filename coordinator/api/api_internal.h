@@ -42,7 +42,9 @@ struct api_call {
     char path[HTTP_TARGET_MAX_BYTES + 1];
     const char *part[API_SEGMENTS_MAX]; /* of the path: "v1", "services", "app", "why" */
     size_t part_count;
-    service_id service; /* where the path names one */
+    const struct state *s;     /* what this node has applied; borrowed until the handler returns */
+    service_id service;        /* where the path names one */
+    const struct service *svc; /* that service; NULL: the path names none */
 };
 
 static inline const struct state *api_state(const struct api *api)

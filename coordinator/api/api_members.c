@@ -233,7 +233,7 @@ static void change(const struct api_call *c, const struct member *m, const char 
     if (!api_read_body(c, "", "force reason confirm", &in) ||
         !api_overrides(c, &in, GATES_OF_MEMBERS, m->name, &set->overrides))
         return;
-    way_out(api_state(c->api), m, leaves, action, submission.fix, sizeof submission.fix);
+    way_out(c->s, m, leaves, action, submission.fix, sizeof submission.fix);
     text_set(set->reason, sizeof set->reason, "%s", in.reason);
     text_set(submission.message, sizeof submission.message, "%s %s", m->name,
              leaves       ? "is removed; the cluster's data on its host can no longer be used"
@@ -253,7 +253,6 @@ static void on_transferred(struct api_submission *submission)
 
 void api_member_transfer(const struct api_call *c)
 {
-    const struct state *s = api_state(c->api);
     struct api_submission submission = { .command.kind = COMMAND_LEAD, .done = on_transferred };
     struct api_body in;
     const struct member *to;
@@ -261,8 +260,8 @@ void api_member_transfer(const struct api_call *c)
 
     if (!api_read_body(c, "", "to", &in))
         return;
-    slot = in.to[0] == '\0' ? state_member_slot(s, member_successor(s, api_self(c->api).leader)) : -1;
-    to = slot >= 0 ? &s->members[slot] : member_named(s, in.to);
+    slot = in.to[0] == '\0' ? state_member_slot(c->s, member_successor(c->s, api_self(c->api).leader)) : -1;
+    to = slot >= 0 ? &c->s->members[slot] : member_named(c->s, in.to);
     if (to == NULL) {
         api_refuse(c->x, STATUS_NOT_FOUND, "coordctl members list",
                    in.to[0] != '\0' ? "there is no member '%s'" : "no other voter is heard%s", in.to);
@@ -276,7 +275,7 @@ void api_member_transfer(const struct api_call *c)
 void api_member_change(const struct api_call *c)
 {
     const char *name = c->part[2], *action = c->part[3];
-    const struct member *m = member_named(api_state(c->api), name);
+    const struct member *m = member_named(c->s, name);
 
     if (m == NULL)
         api_refuse(c->x, STATUS_NOT_FOUND, "coordctl members list", "there is no member '%s'", TEXT_SHORT(name, 40));

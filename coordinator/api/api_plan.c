@@ -127,7 +127,7 @@ struct json_t *api_view_plan(const struct state *s, service_id service, const st
 
 const struct runbook *api_runbook_named(const struct api_call *c)
 {
-    const struct service_config *config = &api_state(c->api)->services[c->service].config;
+    const struct service_config *config = &c->svc->config;
     const struct runbook *runbook = service_config_runbook(config, c->part[4]);
     char known[API_WAY_OUT_MAX_BYTES] = "";
 
@@ -167,18 +167,17 @@ void api_get_runbook(const struct api_call *c)
     struct api_node self = api_self(c->api);
 
     if (runbook != NULL)
-        api_answer(c->x, 200, api_view_runbook(api_state(c->api), c->service, &self, runbook));
+        api_answer(c->x, 200, api_view_runbook(c->s, c->service, &self, runbook));
 }
 
 void api_get_plan(const struct api_call *c)
 {
-    const struct state *s = api_state(c->api);
     struct api_node self = api_self(c->api);
-    struct json_t *plan = api_view_plan(s, c->service, &self, api_now_ms(c->api));
+    struct json_t *plan = api_view_plan(c->s, c->service, &self, api_now_ms(c->api));
 
     if (plan != NULL)
         api_answer(c->x, 200, plan);
     else
         api_refuse(c->x, STATUS_REFUSED, "coordctl status", "%s has no primary yet, or no other site: nothing can move",
-                   s->services[c->service].config.name);
+                   c->svc->config.name);
 }

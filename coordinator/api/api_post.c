@@ -116,10 +116,9 @@ static void on_started(struct api_submission *submission)
 /* The start of an operation from the present primary, in the present epoch. Its target is the primary until the caller sets another. */
 static struct api_submission start_of(const struct api_call *c, enum operation_kind kind)
 {
-    const struct state *s = api_state(c->api);
     struct api_submission submission = { .done = on_started };
 
-    command_start(&submission.command, s, c->service, kind, s->services[c->service].primary);
+    command_start(&submission.command, c->s, c->service, kind, c->svc->primary);
     return submission;
 }
 
@@ -135,28 +134,26 @@ static enum operation_kind kind_of_move(const struct state *s, service_id servic
 /* The target is the primary already. After a drill, a failback may have meant another site (core/drill.h). */
 static void answer_unmoved(const struct api_call *c, const struct command_operation_start *start)
 {
-    const struct state *s = api_state(c->api);
-    const struct service *svc = &s->services[c->service];
+    const struct service *svc = c->svc;
     char message[3 * NAME_MAX_BYTES + 100] = "it is the primary already";
 
     if (start->to != svc->config.primary && start->to == drill_failback_site(svc, api_now_ms(c->api)))
         text_set(message, sizeof message,
                  "%s, where the last drill began, is the primary already. To move on: coordctl switchover %s -s %s",
-                 state_site_name(s, start->to), state_site_name(s, svc->config.primary), svc->config.name);
+                 state_site_name(c->s, start->to), state_site_name(c->s, svc->config.primary), svc->config.name);
     if (rival_stand_in(svc) != SITE_NONE)
         api_refuse(c->x, STATUS_REFUSED, "coordctl status says how to choose between them",
-                   "%s is the primary, but gets no lease: %s has stood in for it", state_site_name(s, start->to),
-                   state_site_name(s, rival_stand_in(svc)));
+                   "%s is the primary, but gets no lease: %s has stood in for it", state_site_name(c->s, start->to),
+                   state_site_name(c->s, rival_stand_in(svc)));
     else if (c->api->hooks.place_known(c->api->hooks.ctx, c->service))
-        api_answer(c->x, 200, started_body(s, start, 0, message, json_make_array()));
+        api_answer(c->x, 200, started_body(c->s, start, 0, message, json_make_array()));
     else /* this node is cut off, and may have missed a failover */
         api_refuse_submission(c->x, STATUS_NO_LEADER, "nothing was done");
 }
 
 void api_promote(const struct api_call *c)
 {
-    const struct state *s = api_state(c->api);
-    const struct service *svc = &s->services[c->service];
+    const struct service *svc = c->svc;
     struct api_submission submission = start_of(c, OPERATION_PROMOTE);
     struct command_operation_start *start = &submission.command.operation_start;
     bool switchover = text_equal(c->part[3], "switchover"); /* a switchover overrides no gate */
@@ -168,7 +165,7 @@ void api_promote(const struct api_call *c)
         !api_overrides(c, &in, GATES_OF_SERVICES, svc->config.name, &start->overrides) ||
         !api_choose_site(c, in.site, SITE_NONE, &start->to))
         return;
-    start->kind = kind_of_move(s, c->service, start->overrides, &why);
+    start->kind = kind_of_move(c->s, c->service, start->overrides, &why);
     if (svc->primary == start->to && !operation_active(&svc->operation)) {
         answer_unmoved(c, start);
     } else if (switchover && start->kind != OPERATION_SWITCHOVER) {
@@ -176,11 +173,11 @@ void api_promote(const struct api_call *c)
                  svc->paused ? "coordctl resume first; or, " : "", in.site, svc->config.name);
         api_refuse(c->x, STATUS_REFUSED, fix, "a switchover of %s is not possible: %s", svc->config.name,
                    phrase_say(why).text);
-    } else if (start->kind == OPERATION_SWITCHOVER && switchover_target_refused(s, c->service, start->to, &why)) {
+    } else if (start->kind == OPERATION_SWITCHOVER && switchover_target_refused(c->s, c->service, start->to, &why)) {
         api_refuse(c->x, STATUS_REFUSED, phrase_say(why).text, "%s is not prepared to take %s", in.site,
                    svc->config.name);
     } else if (in.dry_run) {
-        answer_dry_run(s, c->x, start);
+        answer_dry_run(c->s, c->x, start);
     } else {
         text_set(start->reason, sizeof start->reason, "%s", in.reason[0] != '\0' ? in.reason : "by hand");
         text_set(submission.message, sizeof submission.message, "%s of %s to %s has started",
@@ -202,33 +199,31 @@ void api_takeover(const struct api_call *c)
         return;
     text_set(start->reason, sizeof start->reason, "%s", in.reason[0] != '\0' ? in.reason : "by hand");
     text_set(submission.message, sizeof submission.message, "the takeover steps of %s run again at its primary",
-             api_state(c->api)->services[c->service].config.name);
+             c->svc->config.name);
     api_submit(c, &submission);
 }
 
 void api_run(const struct api_call *c)
 {
-    const struct state *s = api_state(c->api);
-    const struct service *svc = &s->services[c->service];
     const struct runbook *runbook = api_runbook_named(c);
     struct api_submission submission = start_of(c, OPERATION_RUNBOOK);
     struct command_operation_start *start = &submission.command.operation_start;
     struct api_body in;
 
     if (runbook == NULL || !api_read_body(c, "", "site argument reason", &in) ||
-        !api_choose_site(c, in.site, svc->primary != SITE_NONE ? svc->primary : svc->config.primary, &start->to))
+        !api_choose_site(c, in.site, c->svc->primary != SITE_NONE ? c->svc->primary : c->svc->config.primary,
+                         &start->to))
         return;
     text_set(start->runbook, sizeof start->runbook, "%s", runbook->name);
     text_set(start->argument, sizeof start->argument, "%s", in.argument);
     text_set(start->reason, sizeof start->reason, "%s", in.reason);
     text_set(submission.message, sizeof submission.message, "runbook %s begins at %s", runbook->name,
-             state_site_name(s, start->to));
+             state_site_name(c->s, start->to));
     api_submit(c, &submission);
 }
 
 void api_rejoin(const struct api_call *c)
 {
-    const struct state *s = api_state(c->api);
     struct api_submission submission = { .command = { .kind = COMMAND_REJOIN, .rejoin.service = c->service } };
     struct api_body in;
 
@@ -237,7 +232,7 @@ void api_rejoin(const struct api_call *c)
     text_set(submission.message, sizeof submission.message,
              "the coordinator at %s makes its server a standby of %s. coordctl status shows when it is ready; failures "
              "are logged there as event=rejoin_failed",
-             in.site, state_site_name(s, s->services[c->service].primary));
+             in.site, state_site_name(c->s, c->svc->primary));
     api_submit(c, &submission);
 }
 
@@ -259,8 +254,7 @@ void api_service_set(const struct api_call *c)
     enum service_change change = text_equal(word, "arm")     ? SERVICE_ARM
                                  : text_equal(word, "pause") ? SERVICE_PAUSE
                                                              : SERVICE_RESUME;
-    const struct service *svc = &api_state(c->api)->services[c->service];
-    const char *name = svc->config.name;
+    const char *name = c->svc->config.name;
     struct api_submission submission = { .command = { .kind = COMMAND_SERVICE_SET,
                                                       .service_set = { .service = c->service, .change = change } } };
     struct command_service_set *set = &submission.command.service_set;
@@ -275,13 +269,13 @@ void api_service_set(const struct api_call *c)
         text_set(submission.message, sizeof submission.message,
                  "%s is paused %s%s%s: no failover starts, and the lease is not enforced", name,
                  in.for_ms > 0 ? "for " : "until coordctl resume", in.for_ms > 0 ? text_span(span, in.for_ms) : "",
-                 in.for_ms > 0 && svc->primary == SITE_NONE ? ", and at least until its first lease" : "");
-    else if (change == SERVICE_ARM && svc->paused)
+                 in.for_ms > 0 && c->svc->primary == SITE_NONE ? ", and at least until its first lease" : "");
+    else if (change == SERVICE_ARM && c->svc->paused)
         text_set(submission.message, sizeof submission.message,
                  "%s is armed, and paused: no failover starts before coordctl resume %s", name, name);
     else
         text_set(submission.message, sizeof submission.message, "%s is %s: %s", name,
-                 change == SERVICE_ARM ? "armed" : "resumed", what_may_start(api_state(c->api), svc, change));
+                 change == SERVICE_ARM ? "armed" : "resumed", what_may_start(c->s, c->svc, change));
     api_submit(c, &submission);
 }
 
@@ -335,7 +329,7 @@ static void approve_step(const struct api_call *c, const struct operation *op, c
 
 static void approve(const struct api_call *c, const struct operation *op)
 {
-    const char *service = api_state(c->api)->services[op->service].config.name;
+    const char *service = c->s->services[op->service].config.name;
     struct api_body in;
 
     if (!api_read_body(c, "", "reason confirm fenced step", &in))

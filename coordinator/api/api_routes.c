@@ -45,16 +45,15 @@ static const struct event *abort_of(const struct state *s, const struct operatio
 
 static void get_operation(const struct api_call *c)
 {
-    const struct state *s = api_state(c->api);
     const struct operation *op = api_operation_named(c);
     const struct event *aborted;
     struct json_t *view;
 
     if (op == NULL)
         return;
-    view = api_view_operation(s, op, true, api_now_ms(c->api));
-    aborted = abort_of(s, op);
-    json_put_text(view, "aborted", aborted != NULL ? event_say(s, aborted, NULL, NULL).text : NULL);
+    view = api_view_operation(c->s, op, true, api_now_ms(c->api));
+    aborted = abort_of(c->s, op);
+    json_put_text(view, "aborted", aborted != NULL ? event_say(c->s, aborted, NULL, NULL).text : NULL);
     api_answer(c->x, 200, view);
 }
 
@@ -162,7 +161,7 @@ static bool is_starting(const struct api_call *c)
 
 void api_route(void *ctx, struct http_exchange *x, const struct http_request *request)
 {
-    struct api_call c = { .api = ctx, .x = x, .request = request, .service = SERVICE_NONE };
+    struct api_call c = { .api = ctx, .x = x, .request = request, .s = api_state(ctx), .service = SERVICE_NONE };
     char methods[METHODS_MAX_BYTES] = "";
     const struct route *route = take_apart(&c) ? find(&c, methods) : NULL;
 
@@ -179,12 +178,13 @@ void api_route(void *ctx, struct http_exchange *x, const struct http_request *re
     if (route->role != API_NOBODY && strcmp(c.part[0], "v1") == 0 && is_starting(&c))
         return;
     if (c.part_count >= 3 && (strcmp(c.part[1], "services") == 0 || strcmp(c.part[1], "dns") == 0)) {
-        c.service = state_service(api_state(c.api), c.part[2]);
+        c.service = state_service(c.s, c.part[2]);
         if (c.service == SERVICE_NONE) {
             api_refuse(x, STATUS_NOT_FOUND, "coordctl status", "there is no service '%s'%s", TEXT_SHORT(c.part[2], 40),
                        api_self(c.api).leader == 0 ? ", as far as this node knows without a leader" : "");
             return;
         }
+        c.svc = &c.s->services[c.service];
     }
     route->answer(&c);
 }

@@ -112,9 +112,9 @@ bool api_overrides(const struct api_call *c, const struct api_body *in, uint32_t
 
 bool api_choose_site(const struct api_call *c, const char *name, site_id otherwise, site_id *out)
 {
-    const struct service_config *config = &api_state(c->api)->services[c->service].config;
+    const struct service_config *config = &c->svc->config;
 
-    *out = name[0] != '\0' ? state_site(api_state(c->api), name) : otherwise;
+    *out = name[0] != '\0' ? state_site(c->s, name) : otherwise;
     if (*out != SITE_NONE && service_config_site(config, *out) != NULL)
         return true;
     if (name[0] != '\0')
