@@ -94,9 +94,9 @@ void api_connection_refused(void *ctx, const char *address, const char *why); /*
 void api_put_text(struct json_t *object, const char *key, const char *text);            /* "" is null */
 void api_put_number(struct json_t *object, const char *key, int64_t number);            /* 0 is null */
 void api_put_known(struct json_t *object, const char *key, bool known, int64_t number); /* not known is null */
-struct json_t *api_view_status(const struct api *api);
+void api_get_status(const struct api_call *c);
+void api_get_why(const struct api_call *c);
 struct json_t *api_view_service(const struct api *api, service_id service, int64_t now_ms);
-struct json_t *api_view_why(const struct api *api, service_id service, int64_t now_ms);
 struct json_t *api_view_gates(const struct state *s, service_id service, site_id target, enum operation_kind kind,
                               uint32_t overrides, int64_t now_ms);
 /* What would keep the service from moving by itself: the gates, a missing majority, and a guard that does not enforce the lease. */
@@ -190,8 +190,8 @@ const struct operation *api_find_operation(const struct state *s, operation_id i
 /* The report of an operation, or of a service's present or last drill. `previous`: as in api_report_signed. Gives; NULL: nothing has this number. */
 struct json_t *api_report(const struct api *api, operation_id id, const char *previous);
 
-/* api_metrics.c: Prometheus text. Gives: free() it. */
-char *api_metrics(const struct api *api);
+/* api_metrics.c: Prometheus text. */
+void api_get_metrics(const struct api_call *c);
 
 /* api_apply.c */
 /* The applied services file, or only one service's part of it. Gives: free() it. */

@@ -8,6 +8,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 static void head(FILE *out, const char *name, const char *type, const char *help)
 {
@@ -244,9 +245,10 @@ static void snapshot(FILE *out, const struct api_node *node)
     (void)fprintf(out, "coord_snapshot_seconds %.6f\n", (double)node->snapshot_us / 1e6);
 }
 
-char *api_metrics(const struct api *api)
+void api_get_metrics(const struct api_call *c)
 {
-    const struct state *s = api_state(api);
+    const struct api *api = c->api;
+    const struct state *s = c->s;
     struct api_judgement judgement;
     struct api_node node = api_self(api);
     char *text = NULL;
@@ -298,5 +300,6 @@ char *api_metrics(const struct api *api)
              "1 while no leader answers and this node has promised the primary's node not to take over.", "given");
     sites(out, s);
     ASSERT(fclose(out) == 0);
-    return text;
+    http_answer(c->x, 200, "text/plain; version=0.0.4", text, length);
+    free(text);
 }

@@ -4,32 +4,13 @@
 
 #include "base/text.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #define METHODS_MAX_BYTES 32
 
-static void get_metrics(const struct api_call *c)
-{
-    char *text = api_metrics(c->api);
-
-    http_answer(c->x, 200, "text/plain; version=0.0.4", text, strlen(text));
-    free(text);
-}
-
-static void get_status(const struct api_call *c)
-{
-    api_answer(c->x, 200, api_view_status(c->api));
-}
-
 static void get_service(const struct api_call *c)
 {
     api_answer(c->x, 200, api_view_service(c->api, c->service, api_now_ms(c->api)));
-}
-
-static void get_why(const struct api_call *c)
-{
-    api_answer(c->x, 200, api_view_why(c->api, c->service, api_now_ms(c->api)));
 }
 
 /* Who aborted the operation, and why. NULL: nobody did, or the event is no longer kept. */
@@ -63,10 +44,10 @@ static const struct route {
     void (*answer)(const struct api_call *c);
 } routes[] = {
     { "GET", "healthz", API_NOBODY, api_get_healthz },
-    { "GET", "metrics", API_VIEWER, get_metrics },
-    { "GET", "v1/status", API_VIEWER, get_status },
+    { "GET", "metrics", API_VIEWER, api_get_metrics },
+    { "GET", "v1/status", API_VIEWER, api_get_status },
     { "GET", "v1/services/{service}", API_VIEWER, get_service },
-    { "GET", "v1/services/{service}/why", API_VIEWER, get_why },
+    { "GET", "v1/services/{service}/why", API_VIEWER, api_get_why },
     { "GET", "v1/services/{service}/plan", API_VIEWER, api_get_plan },
     { "GET", "v1/services/{service}/sites/{site}/primary", API_NOBODY, api_get_primary },
     { "GET", "v1/dns/{service}/{site}", API_NOBODY, api_get_dns },

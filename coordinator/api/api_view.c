@@ -447,27 +447,28 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
     return put_judgement(o, judgement);
 }
 
-struct json_t *api_view_why(const struct api *api, service_id service, int64_t now_ms)
+void api_get_why(const struct api_call *c)
 {
-    const struct state *s = api_state(api);
-    const struct service *svc = &s->services[service];
+    const struct state *s = c->s;
+    service_id service = c->service;
+    int64_t now_ms = api_now_ms(c->api);
     struct json_t *o = json_make_object(), *lines = json_make_array();
     site_id target = gates_best_target(s, service, now_ms);
-    struct api_promises promises = api_promises_of(api, service);
+    struct api_promises promises = api_promises_of(c->api, service);
     struct api_judgement judgement;
-    struct api_node node = api_self(api);
+    struct api_node node = api_self(c->api);
     uint64_t first = 1, found = 0;
 
     api_judge(s, service, &promises, now_ms, &judgement);
-    json_put_text(o, "service", svc->config.name);
+    json_put_text(o, "service", c->svc->config.name);
     json_put_text(o, "summary", judgement.summary);
     api_put_text(o, "way_out", judgement.way_out);
-    put_site(o, "primary", s, svc->primary);
+    put_site(o, "primary", s, c->svc->primary);
     put_site(o, "target", s, target);
     /* Before the first lease there is no primary to lose, and the gates would take the future primary for a standby. */
     json_put(o, "gates",
-             svc->primary != SITE_NONE && target != SITE_NONE ? api_view_obstacles(s, service, target, &node, now_ms)
-                                                              : json_make_array());
+             c->svc->primary != SITE_NONE && target != SITE_NONE ? api_view_obstacles(s, service, target, &node, now_ms)
+                                                                 : json_make_array());
     /* The last ones of this service, and what was said of nodes: a silent node is evidence for every service. */
     for (uint64_t n = s->events.last_number; n >= 1 && found < WHY_EVENTS_MAX; n--) {
         const struct event *event = event_get(s, n);
@@ -482,7 +483,7 @@ struct json_t *api_view_why(const struct api *api, service_id service, int64_t n
             json_append(lines, api_view_event(s, event));
     }
     json_put(o, "lines", lines);
-    return o;
+    api_answer(c->x, 200, o);
 }
 
 /* Only the leader knows who is heard; without one, the last entry says nothing about now. */
@@ -570,19 +571,18 @@ static struct json_t *view_self(const struct state *s, const struct api_node *no
     return o;
 }
 
-struct json_t *api_view_status(const struct api *api)
+void api_get_status(const struct api_call *c)
 {
-    const struct state *s = api_state(api);
     struct json_t *o = json_make_object(), *services = json_make_array();
-    struct api_node node = api_self(api);
-    int64_t now_ms = api_now_ms(api);
+    struct api_node node = api_self(c->api);
+    int64_t now_ms = api_now_ms(c->api);
 
     json_put_int(o, "now_ms", now_ms);
-    json_put(o, "node", view_self(s, &node));
-    json_put(o, "cluster", view_cluster(s, &node));
-    for (unsigned i = 0; i < s->service_end; i++)
-        if (s->services[i].present)
-            json_append(services, api_view_service(api, (service_id)i, now_ms));
+    json_put(o, "node", view_self(c->s, &node));
+    json_put(o, "cluster", view_cluster(c->s, &node));
+    for (unsigned i = 0; i < c->s->service_end; i++)
+        if (c->s->services[i].present)
+            json_append(services, api_view_service(c->api, (service_id)i, now_ms));
     json_put(o, "services", services);
-    return o;
+    api_answer(c->x, 200, o);
 }
