@@ -208,8 +208,7 @@ void ctl_say_warnings(const struct ctl *ctl, const struct json_t *answer);
 int ctl_dns(const struct ctl *ctl);
 int ctl_service_action(const struct ctl *ctl);   /* the command's name is the action */
 int ctl_operation_action(const struct ctl *ctl); /* likewise */
-int ctl_pause(const struct ctl *ctl);
-int ctl_resume(const struct ctl *ctl);
+int ctl_pause(const struct ctl *ctl);            /* and resume */
 /* Waits, as ctl_pause does, for the primary's node of each service that has just gone into mode shadow. */
 int ctl_await_shadow(const struct ctl *ctl);
 int ctl_pki_init(const struct ctl *ctl);

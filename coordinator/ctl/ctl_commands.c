@@ -97,7 +97,7 @@ static const struct ctl_command commands[] = {
       "once, when a service is new: from now on it may be moved, and its lease is enforced" },
     { "pause", NULL, ctl_pause, 0, 1, ONE_SERVICE, AT_NODE "-s --for --reason", "[SERVICE] [--for 30m] [--reason TEXT]",
       "for maintenance: no failover starts, and the lease is not enforced" },
-    { "resume", NULL, ctl_resume, 0, 1, ONE_SERVICE, AT_NODE "-s", "[SERVICE]",
+    { "resume", NULL, ctl_pause, 0, 1, ONE_SERVICE, AT_NODE "-s", "[SERVICE]",
       "end a pause, or the lockout after a failover: the next failover may start" },
     { "approve", NULL, ctl_operation_action, 0, 2, AS_GIVEN, AT_NODE "--fenced --reason --confirm",
       "ID [STEP] [--reason TEXT] [--fenced --reason TEXT --confirm SERVICE]",

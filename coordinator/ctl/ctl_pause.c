@@ -4,6 +4,7 @@
  * resume waits too: until the node reports that the lease is enforced again, a failover would need a person. */
 #include "ctl/ctl.h"
 
+#include "base/text.h"
 #include "io/clock.h"
 
 #include <unistd.h>
@@ -80,16 +81,10 @@ static int await_holder(const struct ctl *ctl, const char *path, const char *nam
 
 int ctl_pause(const struct ctl *ctl)
 {
+    bool resumes = text_equal(ctl->command, "resume");
     int exit_code = ctl_service_action(ctl);
 
-    return exit_code == CTL_OK ? await_holder(ctl, ctl_service_path(ctl, "").text, ctl->service, false) : exit_code;
-}
-
-int ctl_resume(const struct ctl *ctl)
-{
-    int exit_code = ctl_service_action(ctl);
-
-    return exit_code == CTL_OK ? await_holder(ctl, ctl_service_path(ctl, "").text, ctl->service, true) : exit_code;
+    return exit_code == CTL_OK ? await_holder(ctl, ctl_service_path(ctl, "").text, ctl->service, resumes) : exit_code;
 }
 
 int ctl_await_shadow(const struct ctl *ctl)
