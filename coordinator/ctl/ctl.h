@@ -76,8 +76,10 @@ struct json_t *ctl_try_get(const struct ctl *ctl, const char *target); /* NULL: 
 bool ctl_node_is_stale(const struct ctl *ctl);
 /* Gives the answer of a 2xx. NULL: the failure was printed (on err, or as JSON on out), and *exit_code is set. */
 struct json_t *ctl_call(const struct ctl *ctl, const char *target, struct json_t *body, int *exit_code);
-/* Prints the answer, as one JSON line or through `print`, and returns the exit code. */
+/* Prints the answer, as one JSON line or through `print`. */
 typedef void (*ctl_printer)(const struct ctl *ctl, const struct json_t *answer);
+void ctl_print_answer(const struct ctl *ctl, const struct json_t *answer, ctl_printer print);
+/* Sends the request, prints its answer in that way, and returns the exit code. */
 int ctl_show(const struct ctl *ctl, const char *target, struct json_t *body, ctl_printer print);
 /* Like ctl_show, for a POST that is safe to repeat: the POST is repeated while its outcome is unknown. */
 int ctl_show_until_known(const struct ctl *ctl, const char *target, struct json_t *body, ctl_printer print);

@@ -274,16 +274,20 @@ static struct json_t *call_until_known(const struct ctl *ctl, const char *target
     return judge(ctl, answer, code, &err, exit_code);
 }
 
-static int show(const struct ctl *ctl, struct json_t *answer, const int *exit_code, ctl_printer print)
+void ctl_print_answer(const struct ctl *ctl, const struct json_t *answer, ctl_printer print)
 {
-    if (answer == NULL)
-        return *exit_code;
     if (ctl->json)
         ctl_print_json(ctl, answer);
     else
         print(ctl, answer);
+}
+
+static int show(const struct ctl *ctl, struct json_t *answer, const int *exit_code, ctl_printer print)
+{
+    if (answer != NULL)
+        ctl_print_answer(ctl, answer, print);
     json_free(answer);
-    return CTL_OK;
+    return *exit_code;
 }
 
 int ctl_show(const struct ctl *ctl, const char *target, struct json_t *body, ctl_printer print)

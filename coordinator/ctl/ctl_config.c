@@ -88,10 +88,7 @@ static int try_apply(const struct ctl *ctl, const char *target, struct json_t *b
 
     if (answer == NULL)
         return exit_code;
-    if (ctl->json)
-        ctl_print_json(ctl, answer);
-    else
-        print_answer(ctl, answer);
+    ctl_print_answer(ctl, answer, print_answer);
     exit_code = json_look_text(answer, "refused") != NULL ? CTL_FAILED : CTL_OK;
     json_free(answer);
     return exit_code;

@@ -260,10 +260,8 @@ int ctl_drill_start(const struct ctl *ctl)
     if (answer == NULL)
         return exit_code;
     id = ctl_number(answer, "id", 0);
-    if (ctl->no_wait && ctl->json)
-        ctl_print_json(ctl, answer);
-    else if (ctl->no_wait)
-        say(ctl, answer);
+    if (ctl->no_wait)
+        ctl_print_answer(ctl, answer, say);
     else if (!ctl->json)
         ctl_print(ctl, "drill %" PRId64 " has begun. It goes on without this terminal: coordctl drill status %s\n", id,
                   ctl->service);
@@ -280,10 +278,8 @@ int ctl_drill_status(const struct ctl *ctl)
     if (answer != NULL && json_look_null(answer, "drill"))
         exit_code =
             ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl help drill start", "there was no drill of %s yet", ctl->service);
-    else if (answer != NULL && ctl->json)
-        ctl_print_json(ctl, drill);
     else if (answer != NULL)
-        say(ctl, drill);
+        ctl_print_answer(ctl, drill, say);
     json_free(answer);
     return exit_code;
 }

@@ -50,10 +50,7 @@ static bool on_data(void *ctx, const char *data, size_t length)
         if (event == NULL)
             continue;
         json_clean(event, false);
-        if (s->ctl->json)
-            ctl_print_json(s->ctl, event);
-        else
-            print_event(s->ctl, event);
+        ctl_print_answer(s->ctl, event, print_event);
         json_free(event);
     }
     return fflush(s->ctl->out) == 0;

@@ -307,10 +307,8 @@ static int start(const struct ctl *ctl, const char *path, struct json_t *body)
         return exit_code;
     operation = json_look_int(answer, "operation", 0);
     follows = operation != 0 && !ctl->no_wait;
-    if (!follows && ctl->json)
-        ctl_print_json(ctl, answer);
-    else if (!follows)
-        print_message(ctl, answer);
+    if (!follows)
+        ctl_print_answer(ctl, answer, print_message);
     else if (!ctl->json)
         ctl_print(ctl, "operation %" PRId64 ": %s\n", operation, ctl_word(answer, "message"));
     json_free(answer);
