@@ -39,10 +39,8 @@ static void add(struct survey *d, bool blocks, const char *node, const char *wha
 
 static void add_judgement(struct survey *d, const char *node, const struct json_t *judgement)
 {
-    const char *health = ctl_word(judgement, "health");
-
-    if (judgement != NULL && strcmp(health, "ok") != 0)
-        add(d, strcmp(health, "critical") == 0, node, ctl_word(judgement, "summary"),
+    if (judgement != NULL && !ctl_is(judgement, "health", "ok"))
+        add(d, ctl_is(judgement, "health", "critical"), node, ctl_word(judgement, "summary"),
             json_look_text(judgement, "way_out"));
 }
 
@@ -218,8 +216,7 @@ static void look_at_cluster(struct survey *d, const struct ctl *ctl)
     if (json_look_text(json_look(d->first, "cluster"), "leader") == NULL)
         add(d, true, NULL, "no leader: nothing can be decided", "start coordd until a majority runs");
     answer = ctl_try_get(ctl, ctl_service_path(ctl, "/why").text);
-    if (json_look_text(answer, "target") != NULL)
-        text_set(d->target, sizeof d->target, "%s", json_look_text(answer, "target"));
+    text_set(d->target, sizeof d->target, "%s", ctl_word_or(answer, "target", ""));
     look_at_gates(d, answer);
     json_free(answer);
     look_at_sites(d);

@@ -37,7 +37,6 @@ static size_t parent_of(const struct json_t *steps, size_t i)
 static void print_conditions(const struct ctl *ctl, const struct json_t *step)
 {
     size_t after_count = json_item_count(json_look(step, "after"));
-    const char *on_failure = ctl_word(step, "on_failure");
 
     for (size_t i = 0; after_count > 1 && i < after_count; i++)
         ctl_print(ctl, "%s%s", i == 0 ? "; after " : ", ", ctl_item(json_look(step, "after"), i));
@@ -47,11 +46,11 @@ static void print_conditions(const struct ctl *ctl, const struct json_t *step)
         ctl_print(ctl, "; begins before the point of no return");
     if (json_look_bool(step, "may_be_left_out"))
         ctl_print(ctl, "; is left out if that site is lost");
-    if (strcmp(on_failure, "abort") == 0)
+    if (ctl_is(step, "on_failure", "abort"))
         ctl_print(ctl, "; aborts %s when it fails", json_look_bool(step, "early") ? "a switchover" : "the runbook");
-    if (strcmp(on_failure, "ask") == 0)
+    if (ctl_is(step, "on_failure", "ask"))
         ctl_print(ctl, "; a person is asked when it fails");
-    if (strcmp(on_failure, "continue") == 0)
+    if (ctl_is(step, "on_failure", "continue"))
         ctl_print(ctl, "; is skipped when it fails");
 }
 
@@ -67,11 +66,11 @@ static void print_keys(const struct ctl *ctl, const struct json_t *step)
 
 static void print_step(const struct ctl *ctl, const struct json_t *step, int indent)
 {
-    const char *node = json_look_text(step, "node"), *lacks = json_look_text(step, "lacks");
+    const char *node = ctl_word_or(step, "node", "nobody now"), *lacks = ctl_word_or(step, "lacks", "");
     char span[TEXT_SPAN_MAX_BYTES];
 
     ctl_print(ctl, "%*s- %s%s%s at %s, by %s, within %s", indent, "", ctl_color_on(ctl, CTL_BOLD),
-              ctl_word(step, "step"), ctl_color_off(ctl), ctl_word(step, "site"), node != NULL ? node : "nobody now",
+              ctl_word(step, "step"), ctl_color_off(ctl), ctl_word(step, "site"), node,
               text_span(span, ctl_number(step, "within_ms", 0)));
     print_conditions(ctl, step);
     ctl_print(ctl, "\n%*s", indent + 4, "");
@@ -82,7 +81,7 @@ static void print_step(const struct ctl *ctl, const struct json_t *step, int ind
     if (json_look_text(step, "by_hand") != NULL)
         ctl_print(ctl, "%*s%s: %s\n", indent + 4, "",
                   json_look_text(step, "action") != NULL ? "by hand" : "if it fails", json_look_text(step, "by_hand"));
-    if (lacks != NULL && lacks[0] != '\0')
+    if (lacks[0] != '\0')
         ctl_print(ctl, "%*s%s%s lacks%s: %s\n", indent + 4, "", ctl_color_on(ctl, CTL_RED), ctl_word(step, "node"),
                   ctl_color_off(ctl), lacks);
 }

@@ -64,13 +64,11 @@ static void say_moved(struct following *f, const struct json_t *operation, const
 {
     struct ctl_text target = ctl_format("/v1/services/%s", ctl_word(operation, "service"));
     struct ctl quick = *f->ctl;
-    struct error err = ERROR_NONE;
     struct json_t *service;
     bool waits;
-    int code;
 
     quick.timeout_ms = LOOK_MS;
-    service = ctl_try(&quick, target.text, NULL, &code, &err);
+    service = ctl_try_get(&quick, target.text);
     waits = json_look_bool(json_look(service, "replication"), "commits_wait");
     say_time(f);
     ctl_print(f->ctl, "the database has moved: %s takes writes%s; DNS and the application follow\n", site,
