@@ -149,28 +149,27 @@ static int compare(const struct ctl *ctl, const char *path, const char *file, co
     return exit_code;
 }
 
-static int say_verified(const struct ctl *ctl, struct json_t *verified, const char *path, const struct tls_signed *seen,
-                        const struct json_t *record)
+static void say_verified(const struct ctl *ctl, struct json_t *verified, const char *path,
+                         const struct tls_signed *seen, const struct json_t *record)
 {
     char signer[TLS_IDENTITY_TEXT_MAX_BYTES];
     const char *of = json_look(record, "drill") != NULL ? "drill" : "operation";
     int64_t id = json_look_int(json_look(record, of), "id", 0);
-    struct json_t *o;
 
     (void)tls_identity_text(&seen->signer, signer);
     if (ctl->json) {
-        o = json_make_object();
+        struct json_t *o = json_make_object();
+
         json_put_text(o, "status", "ok");
         json_put_int(o, of, id);
         json_put_text(o, "signer", signer);
         json_put_int(o, "signed_s", seen->at_s);
         json_append(verified, o);
-        return CTL_OK;
+        return;
     }
     ctl_print_clean(ctl->out, path);
     ctl_print(ctl, ": the report of %s %" PRId64 ", signed by %s on %.19s UTC, unchanged since\n", of, id, signer,
               ctl_utc(seen->at_s * 1000, true).text);
-    return CTL_OK;
 }
 
 /* One link of the cluster's chain of operations (`node` is 0), or of the chain of the files that a node keeps. */
@@ -274,7 +273,7 @@ static int verify_file(const struct ctl *ctl, const char *path, const char *auth
     else
         exit_code = compare(ctl, path, file, record, pem);
     if (exit_code == CTL_OK && !anew)
-        exit_code = say_verified(ctl, links->verified, path, &seen, record);
+        say_verified(ctl, links->verified, path, &seen, record);
     json_free(record);
     free(seen.text);
     free(pem);
