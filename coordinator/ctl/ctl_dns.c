@@ -259,8 +259,8 @@ struct plan {
     const struct ctl *ctl;
     const struct format *format;
     FILE *out; /* nothing is shown of a plan that fails */
-    const struct json_t *members;
-    const char *only;               /* service; NULL: all */
+    const struct json_t *status, *members;
+    struct services_offline sites;  /* as the services file names them */
     unsigned sites_before;          /* of services that were planned already */
     struct place places[SITES_MAX]; /* of the service at hand */
     unsigned place_count;
@@ -356,15 +356,24 @@ static bool has_step(const struct service_config *service, const struct action *
     return false;
 }
 
-/* In the file's order, wherever the service is: a plan that is made later finds the same records again. */
-static enum status find_places(struct plan *p, const struct service_config *service, struct services_offline *sites,
-                               site_id now, struct error *err)
+/* Where the service is, as the node knows it; before the first lease, the file's `primary`. */
+static site_id place_now(struct plan *p, const struct service_config *service)
 {
+    const char *primary = json_look_text(ctl_find(json_look(p->status, "services"), "name", service->name), "primary");
+
+    return primary != NULL ? services_offline_site(&p->sites, primary) : service->primary;
+}
+
+/* In the file's order, wherever the service is: a plan that is made later finds the same records again. */
+static enum status find_places(struct plan *p, const struct service_config *service, struct error *err)
+{
+    site_id now = place_now(p, service);
+
     p->place_count = service->site_count;
     p->now = service->sites[0].publish_address;
     for (unsigned i = 0; i < service->site_count; i++) {
         const struct site_config *site = &service->sites[i];
-        const char *name = services_offline_name(sites, site->site);
+        const char *name = services_offline_name(&p->sites, site->site);
 
         if (has_step(service, &action_route53) &&
             (site->publish_address[0] == '\0' || (strchr(site->publish_address, ':') == NULL) !=
@@ -469,27 +478,18 @@ static enum status plan_step(struct plan *p, const struct service_config *servic
 
 /* ---- the command ---- */
 
-/* Where the service is, as the node knows it; before the first lease, the file's `primary`. */
-static site_id place_now(const struct json_t *status, const struct service_config *service,
-                         struct services_offline *sites)
+/* Plans the health checks of each service that was asked for, or with `records` their records. */
+static enum status plan_services(struct plan *p, const struct services_config *services, bool records,
+                                 struct error *err)
 {
-    const char *primary = json_look_text(ctl_find(json_look(status, "services"), "name", service->name), "primary");
-
-    return primary != NULL ? services_offline_site(sites, primary) : service->primary;
-}
-
-/* Plans the health checks of each service that was asked for, or with `records` their records. *planned: the number of services. */
-static enum status plan_services(struct plan *p, const struct services_config *services, struct services_offline *sites,
-                                 const struct json_t *status, bool records, unsigned *planned, struct error *err)
-{
-    p->sites_before = *planned = 0;
+    p->sites_before = 0;
     for (unsigned i = 0; i < services->count; i++) {
         const struct service_config *service = &services->services[i];
 
-        if ((p->only != NULL && strcmp(p->only, service->name) != 0) ||
+        if ((p->ctl->service != NULL && strcmp(p->ctl->service, service->name) != 0) ||
             !(has_step(service, &action_route53) || has_step(service, &action_route53_sets)))
             continue;
-        if (find_places(p, service, sites, place_now(status, service, sites), err) != STATUS_OK)
+        if (find_places(p, service, err) != STATUS_OK)
             return err->status;
         for (unsigned place = 0; !records && place < p->place_count; place++)
             if (plan_checks(p, service->name, place, err) != STATUS_OK)
@@ -501,21 +501,18 @@ static enum status plan_services(struct plan *p, const struct services_config *s
                 return err->status;
         }
         p->sites_before += p->place_count;
-        (*planned)++;
     }
     return STATUS_OK;
 }
 
-static enum status plan_all(struct plan *p, const struct json_t *config, const struct json_t *status, struct error *err)
+static enum status plan_all(struct plan *p, const struct json_t *config, struct error *err)
 {
-    struct services_offline sites = { .count = 0 };
-    struct services_context context = { { services_offline_site, services_offline_name, &sites, action_records() },
+    struct services_context context = { { services_offline_site, services_offline_name, &p->sites, action_records() },
                                         NULL };
     struct services_config *services = calloc(1, sizeof *services);
     const char *yaml = json_look_text(config, "yaml");
     struct yaml *y = yaml_from_bytes("the applied services file", yaml, strlen(yaml));
     enum status result;
-    unsigned planned = 0;
 
     ASSERT(services != NULL);
     services_read(services, y, &context);
@@ -523,15 +520,16 @@ static enum status plan_all(struct plan *p, const struct json_t *config, const s
     yaml_destroy(y);
     (void)fputs(p->format->begin, p->out);
     if (result == STATUS_OK)
-        result = plan_services(p, services, &sites, status, false, &planned, err);
+        result = plan_services(p, services, false, err);
     (void)fputs(p->format->wait, p->out);
     if (result == STATUS_OK)
-        result = plan_services(p, services, &sites, status, true, &planned, err);
+        result = plan_services(p, services, true, err);
     free(services);
-    if (result == STATUS_OK && planned == 0) {
+    if (result == STATUS_OK && p->sites_before == 0) { /* no service was planned */
         text_set(p->fix, sizeof p->fix, "docs/route53.md says how to write one");
         return error_set(err, STATUS_NOT_FOUND, "%s takeover step with `action: %s`",
-                         p->only != NULL ? "the service has no" : "no service has a", action_route53.with->name);
+                         p->ctl->service != NULL ? "the service has no" : "no service has a",
+                         action_route53.with->name);
     }
     return result;
 }
@@ -540,7 +538,7 @@ static int print_plan(const struct ctl *ctl, const struct format *format)
 {
     static const char *const paths[] = { "/v1/config", "/v1/status", "/v1/members" };
     struct json_t *answers[3] = { NULL };
-    struct plan plan = { .ctl = ctl, .format = format, .only = ctl->service };
+    struct plan plan = { .ctl = ctl, .format = format };
     struct error err = ERROR_NONE;
     int exit_code = CTL_OK;
     size_t length = 0;
@@ -549,10 +547,11 @@ static int print_plan(const struct ctl *ctl, const struct format *format)
     for (unsigned i = 0; i < 3 && exit_code == CTL_OK; i++)
         answers[i] = ctl_call(ctl, paths[i], NULL, &exit_code);
     if (exit_code == CTL_OK) {
+        plan.status = answers[1];
         plan.members = json_look(answers[2], "members");
         plan.out = open_memstream(&text, &length);
         ASSERT(plan.out != NULL);
-        if (plan_all(&plan, answers[0], answers[1], &err) != STATUS_OK)
+        if (plan_all(&plan, answers[0], &err) != STATUS_OK)
             exit_code = ctl_fail(ctl, err.status, plan.fix[0] != '\0' ? plan.fix : NULL, "%s", err.text);
         ASSERT(fclose(plan.out) == 0);
         if (exit_code == CTL_OK)
