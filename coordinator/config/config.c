@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/shape.h"
 #include "base/text.h"
+#include "config/services.h"
 #include "io/pg.h"
 
 #include <inttypes.h>
@@ -454,22 +455,13 @@ static void take_lists(struct allowed_list *list, const struct record *record, s
 
 static void check_sites(const struct node_config *c, struct yaml *y)
 {
-    const char *sites[NODES_MAX];
-    uint32_t count = 0;
+    struct services_offline sites = { .count = 0 };
 
-    for (uint32_t i = 0; i < c->cluster_count; i++) {
-        uint32_t known = 0;
-        while (known < count && strcmp(sites[known], c->cluster[i].site) != 0)
-            known++;
-        if (known < count)
-            continue;
-        if (count == SITES_MAX) {
-            yaml_error(y, c->cluster[i].site, "site '%s' is one too many; at most %d sites", c->cluster[i].site,
-                       SITES_MAX);
+    for (const struct config_member *m = c->cluster; m < c->cluster + c->cluster_count; m++)
+        if (services_offline_site(&sites, m->site) == SITE_NONE) {
+            yaml_error(y, m->site, "site '%s' is one too many; at most %d sites", m->site, SITES_MAX);
             return;
         }
-        sites[count++] = c->cluster[i].site;
-    }
 }
 
 /* The names of a rejoin's directories are made by appending to this one. */
