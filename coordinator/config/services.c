@@ -26,15 +26,17 @@ struct reading {
     const struct services_config *config;
 };
 
+static const char *site_name(const struct reading *r, site_id site)
+{
+    return r->context->sites.name(r->context->sites.ctx, site);
+}
+
 static void check_sites(const struct reading *r, const struct service_config *c)
 {
-    const struct site_names *names = &r->context->sites;
-
     for (uint32_t i = 0; i < c->site_count; i++) {
-        const char *name = names->name(names->ctx, c->sites[i].site);
-
         if (service_config_site(c, c->sites[i].site) != &c->sites[i])
-            yaml_error(r->y, &c->sites[i].site, "site '%s' stands twice in service '%s'", name, c->name);
+            yaml_error(r->y, &c->sites[i].site, "site '%s' stands twice in service '%s'",
+                       site_name(r, c->sites[i].site), c->name);
         if (!text_equal(c->sites[i].dbname, c->sites[0].dbname))
             yaml_error(r->y, &c->sites[i].site,
                        "dbname is '%s' here and '%s' at the first site: a standby's lag is read from what was written "
@@ -42,8 +44,7 @@ static void check_sites(const struct reading *r, const struct service_config *c)
                        c->sites[i].dbname, c->sites[0].dbname);
     }
     if (service_config_site(c, c->primary) == NULL)
-        yaml_error(r->y, &c->primary, "primary '%s' is none of the service's sites",
-                   names->name(names->ctx, c->primary));
+        yaml_error(r->y, &c->primary, "primary '%s' is none of the service's sites", site_name(r, c->primary));
 }
 
 static bool is_step_of_the_plan(const char *name)
@@ -94,7 +95,6 @@ static void check_family(const struct reading *r, const struct service_config *c
 static void check_needs(const struct reading *r, const struct service_config *c, struct takeover_step *step)
 {
     const struct action *action = action_named(step->action);
-    const struct site_names *names = &r->context->sites;
 
     ASSERT(action != NULL); /* yaml_walk refuses any other name */
     step->reads_site = action->reads_site || action->points_dns;
@@ -111,7 +111,7 @@ static void check_needs(const struct reading *r, const struct service_config *c,
     for (uint32_t i = 0; action->needs_address && i < c->site_count; i++)
         if (c->sites[i].publish_address[0] == '\0')
             yaml_error(r->y, c->sites[i].publish_address, "site '%s' needs key 'address': step '%s' points DNS at it",
-                       names->name(names->ctx, c->sites[i].site), step->name);
+                       site_name(r, c->sites[i].site), step->name);
     if (action->needs_one_family)
         check_family(r, c, step);
     if (action->needs_address && one_address(c))
@@ -124,7 +124,6 @@ static void check_needs(const struct reading *r, const struct service_config *c,
 /* A site's share of the requests can be computed only if every site has `requests`. */
 static void check_requests(const struct reading *r, const struct service_config *c)
 {
-    const struct site_names *names = &r->context->sites;
     uint32_t with = 0, without = 0;
 
     while (with < c->site_count && c->sites[with].requests_url[0] == '\0')
@@ -134,7 +133,7 @@ static void check_requests(const struct reading *r, const struct service_config 
     if (with == c->site_count || without == c->site_count)
         return;
     yaml_error(r->y, c->sites[without].requests_url, "site '%s' needs key 'requests', too: '%s' has it",
-               names->name(names->ctx, c->sites[without].site), names->name(names->ctx, c->sites[with].site));
+               site_name(r, c->sites[without].site), site_name(r, c->sites[with].site));
 }
 
 static void check_early(const struct reading *r, const struct service_config *c, const struct takeover_step *steps,
