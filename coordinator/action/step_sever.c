@@ -1,10 +1,8 @@
 /* At a standby's site: the step `sever` ends the WAL receiver, keeps it off and reports the frozen position; the step `reconnect` undoes that.
- * If the old primary is alive and proven closed, the standby first receives what the primary wrote until then. That wait takes at most half of the
- * attempt's time, since the primary may have stopped sending. */
+ * If the old primary is alive and proven closed, the standby first receives what the primary wrote until then. */
 #include "action/step_session.h"
 #include "action/steps.h"
 #include "base/text.h"
-#include "core/promotion.h"
 #include "postgres/position.h"
 #include "postgres/sever.h"
 
@@ -77,9 +75,8 @@ static void sever_now(struct attempt *a)
     char path[SAVED_PATH_MAX_BYTES];
 
     step_waits(a, "the WAL receiver of %s to end and its position to be read", a->site_name);
-    /* A position that is too low is better than none: after that many failures another standby would be taken without a comparison. */
-    a->self = sever_begin(step_session(a, on_severed), saved_file(a, path), a->slot, a->confirmed_lsn,
-                          a->config.site_count == 2 || a->number < SEVER_TRIES);
+    a->self =
+        sever_begin(step_session(a, on_severed), saved_file(a, path), a->slot, a->confirmed_lsn, a->awaits_replay);
 }
 
 /* The outcome does not matter: if something is wrong with the server, sever reports it. */
@@ -99,12 +96,12 @@ static void begin_sever(struct attempt *a)
 {
     if (!step_has_local(a))
         return;
-    if (a->fenced_lsn == 0 || a->number != 1) { /* a second attempt may find the standby severed already */
+    if (a->receive_ms == 0) {
         sever_now(a);
         return;
     }
     step_waits(a, "%s to receive what the old primary wrote before it was closed", a->site_name);
-    a->self = position_await_begin(step_session(a, on_caught_up), a->fenced_lsn, a->deadline_ms / 2);
+    a->self = position_await_begin(step_session(a, on_caught_up), a->fenced_lsn, a->receive_ms);
 }
 
 static void on_reconnected(void *ctx, const struct session_result *result, const struct error *err)

@@ -1,6 +1,7 @@
 /* May this site be promoted now? A wrong answer can lose an acknowledged write. The old primary must be proven unable to acknowledge. The site must be the standby
  * that lacks least, and no more than the policy allows. The leader asks before it proposes PROMOTE, and every node asks again when it applies the entry; only the
- * second answer counts. The site's node asks a last time before it calls pg_promote. */
+ * second answer counts. The site's node asks a last time before it calls pg_promote. Two others may delay a promotion that this file allows: the leader
+ * until it has heard the site's node in its own term (leader.c), and that node for a moment after it has stood still (node.c). */
 #ifndef COORD_CORE_PROMOTION_H
 #define COORD_CORE_PROMOTION_H
 
@@ -57,6 +58,12 @@ bool promotion_forbids_sever(const struct state *s, const struct service *svc, s
  * only if that one was ready, or is on a later timeline (docs/decisions/0071). */
 #define SEVER_TRIES 3
 site_id promotion_candidate(const struct state *s, const struct operation *op, struct phrase *why);
+/* A standby that has just started knows how much it holds only after its replay. True: this attempt to sever it waits for that. False: it reports what has been
+ * replayed. A position that is too low is better than none, since another standby would next be taken without a comparison. */
+static inline bool promotion_awaits_replay(const struct service *svc, uint32_t attempt)
+{
+    return svc->config.site_count == 2 || attempt < SEVER_TRIES;
+}
 
 /* How many bytes of the old primary's WAL the standby is known to lack. The primary's position is the one seen when the standby was severed, or the one that the
  * fence read, whichever is further; in a failover also that of another standby. `known` is false if there is neither, or if they show no loss and the old primary wrote on after them. */

@@ -46,6 +46,8 @@ struct attempt {
     uint32_t timeline;         /* promote: the number that the new one gets */
     uint64_t target_lsn;       /* promote: the server must have replayed up to here (core/mark.h) */
     uint64_t fenced_lsn;       /* sever: where the old primary's WAL ended when it was proven closed; 0: not known */
+    uint32_t receive_ms;       /* sever: how long the standby may first go on receiving, until it has fenced_lsn */
+    bool awaits_replay;        /* sever: promotion_awaits_replay() */
     int64_t t0_us;             /* from which the deadline counts */
     uint32_t deadline_ms;
 

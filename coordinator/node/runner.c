@@ -224,6 +224,9 @@ static void fill(struct attempt *a, const struct state *s, const struct service 
     if (!partner_fences(svc) && fence != NULL && fence->state == RUN_DONE && fence->position.known)
         a->fenced_lsn = fence->position.lsn;
     a->deadline_ms = a->runner->deadline_ms != 0 ? a->runner->deadline_ms : plan_deadline_ms(&svc->config, run);
+    /* The primary may have stopped sending, and a second attempt may find the standby severed already. */
+    a->receive_ms = a->fenced_lsn != 0 && run->attempt == 1 ? a->deadline_ms / 2 : 0;
+    a->awaits_replay = promotion_awaits_replay(svc, run->attempt);
 }
 
 static void begin(struct runner *r, const struct state *s, const struct service *svc, uint8_t index, int64_t now_us)

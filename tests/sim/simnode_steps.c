@@ -402,11 +402,10 @@ static struct effect effect_of(struct simnode *n, const struct attempt *a, unsig
                         .old_epoch = a->old_epoch,
                         .timeline = a->timeline,
                         .fenced_lsn = a->fenced_lsn,
+                        .patience_us = (a->step == STEP_RECEIVE ? a->deadline_ms : a->receive_ms) * INT64_C(1000),
                         .in_order = a->in_order,
                         .instance_count = a->instance_count };
 
-    if (a->number == 1) /* a second one may find it severed already */
-        e.patience_us = a->deadline_ms * INT64_C(500);
     memcpy(e.instances, a->instances, sizeof e.instances);
     return e;
 }

@@ -1,6 +1,7 @@
 /* The runner with steps and a clock of our own: what it begins, cancels and reports, and when. */
 #include "base/bytes.h"
 #include "base/text.h"
+#include "core/promotion.h"
 #include "io/log.h"
 #include "node/runner.h"
 #include "tests/test.h"
@@ -318,6 +319,22 @@ TEST(a_superseded_attempt_is_cancelled_at_once_and_the_next_waits_for_its_end)
     run_for(200);
     assert_int_equal(w->submission_count, 1);
     assert_int_equal(w->submissions[0].result.attempt, 2);
+}
+
+TEST(only_the_first_attempts_of_a_sever_wait)
+{
+    struct step_run *run = add_run(0, STEP_SEVER, 1, SELF, RUN_ASSIGNED);
+
+    add_run(0, STEP_FENCE, 0, SELF, RUN_DONE)->position = (struct position){ .known = true, .lsn = 7 };
+    w->state.services[0].config.site_count = 3;
+    w->end_on_cancel = true;
+    for (unsigned i = 0; i < SEVER_TRIES; i++, run->attempt++) {
+        follow();
+        run_for(1);
+        assert_int_equal(w->begun_count, i + 1);
+        assert_int_equal(w->begun[i]->receive_ms, i == 0 ? w->begun[i]->deadline_ms / 2 : 0);
+        assert_int_equal(w->begun[i]->awaits_replay, i < SEVER_TRIES - 1);
+    }
 }
 
 /* An undo must not run beside what it undoes. */
