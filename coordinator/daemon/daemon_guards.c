@@ -1,4 +1,5 @@
-/* The lease_guards on this host: sends them the holder's questions and orders, and checks that the answering guard belongs to our server. Decides nothing. */
+/* The lease_guards on this host: sends them the holder's questions and orders, and checks that the answering guard belongs to our server. What the node
+ * finds out by logging in there is added to the guard's answer. The lease is node/holder's business. */
 #include "daemon/daemon.h"
 
 #include <inttypes.h>
@@ -8,7 +9,6 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/partner.h"
-#include "core/switchover.h"
 #include "io/clock.h"
 #include "io/log.h"
 #include "io/pg.h"
@@ -261,13 +261,9 @@ static bool guarded(void *ctx, service_id service)
 
 /* --- the server itself --- */
 
-static void restart(void *ctx, service_id service, bool primary)
+static void restart(void *ctx, service_id service, bool primary, bool own_shutdown)
 {
-    const struct daemon *d = ctx;
     struct daemon_guard *guard = daemon_guard_of(ctx, service);
-    const struct state *s = d->node.state;
-    bool own_shutdown =
-        switchover_owns_shutdown(&s->services[service]) || switchover_returns_server(s, service, node_site(&d->node));
 
     if (guard != NULL && guard->starter != NULL)
         starter_begin(guard->starter, primary, own_shutdown);

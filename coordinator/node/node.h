@@ -67,8 +67,9 @@ struct node_ports {
     bool (*glass_found)(void *ctx, service_id service); /* at that server; asked once, after GLASS_FOUND */
 
     /* The server beside this node may be gone. Starts it if so, unless somebody stopped it on purpose, and then calls node_server_started(). `primary`: the server
-     * is the service's primary and must run; otherwise it is started only if it is a standby that crashed. Called repeatedly while the guard is silent. */
-    void (*restart)(void *ctx, service_id service, bool primary);
+     * is the service's primary and must run; otherwise it is started only if it is a standby that crashed. `own_shutdown`: if it is shutting down, coord has told
+     * it to. Called repeatedly while the guard is silent. */
+    void (*restart)(void *ctx, service_id service, bool primary, bool own_shutdown);
 
     /* Does the server beside this node need a rejoin within `scope`? node_server_is_old() answers, perhaps before this returns. */
     void (*is_old)(void *ctx, service_id service, enum rejoin_scope scope);

@@ -25,7 +25,7 @@ void node_server_silent(void *node, service_id service)
     struct node *n = node;
     const struct service *svc = &n->state->services[service];
     site_id site = node_site(n);
-    bool primary = svc->primary == site;
+    bool primary = svc->primary == site, returns;
     /* A pause leaves the server to the operator, but one that follows an abort must not find it stopped by coord. */
     bool ours = service_enforced(svc) || (primary && returns_after_abort(n, service));
 
@@ -39,7 +39,8 @@ void node_server_silent(void *node, service_id service)
         return;
     if (node_has_just_woken(n))
         return; /* a person may have paused the service meanwhile, and stopped the server */
-    n->ports.restart(n->ports.ctx, service, primary || switchover_returns_server(n->state, service, site));
+    returns = switchover_returns_server(n->state, service, site);
+    n->ports.restart(n->ports.ctx, service, primary || returns, switchover_owns_shutdown(svc) || returns);
 }
 
 /* The next renewal would find the server gone, up to a second later. Without a lease there is no hurry, and a fence may be what has ended the server. */

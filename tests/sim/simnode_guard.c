@@ -195,12 +195,13 @@ static void on_restart(void *ctx)
     sim_free(ctx);
 }
 
-static void port_restart(void *ctx, service_id service, bool primary)
+static void port_restart(void *ctx, service_id service, bool primary, bool own_shutdown)
 {
     struct simnode *n = ctx;
     struct server *s = simnode_server(n, service);
     struct restart *r;
 
+    (void)own_shutdown; /* a shutdown takes no time here */
     node_server_glass(&n->node, service, s->glass_file, s->glass_file ? s->wal.timeline : 0);
     if (!starts(s, primary) || !sim_chance(n->world->sim, RESTART_PPM))
         return;

@@ -371,9 +371,12 @@ TEST_ON(a_late_answer_does_not_make_the_node_say_serving_for_longer, struct core
     assert_int_equal(node_serving_seen(&n, APP).hold_ms, 7);
 }
 
-static void count_starts(void *count, service_id service, bool primary)
+static bool may_end_shutdown;
+
+static void count_starts(void *count, service_id service, bool primary, bool own_shutdown)
 {
     (void)service;
+    may_end_shutdown = own_shutdown;
     *(unsigned *)count += primary;
 }
 
@@ -417,6 +420,7 @@ TEST_ON(a_server_that_a_switchover_has_stopped_comes_back_even_in_a_pause_and_ha
     node_server_silent(&n, APP);
     node_server_started(&n, APP);
     assert_int_equal(count, 1);
+    assert_true(may_end_shutdown);
     assert_int_equal(n.services[APP].restart_count, 0);
     wall_now_ms += SERVER_RETURNS_MS;
     node_server_silent(&n, APP);
