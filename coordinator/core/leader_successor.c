@@ -7,7 +7,7 @@
 #define SETTLED_ELECTIONS 4               /* a new leader leads this many election timeouts before it hands over */
 #define LATE_RENEWALS 2                   /* a lease that has missed so many is probably running out */
 #define LAST_MESSAGE_MS 1800000           /* Statuspage takes the messages of many services one by one */
-#define STUCK_MS 600000                   /* an operation that old waits for a person */
+#define STUCK_MS 600000                   /* an operation that old is not about to end */
 #define STAYS_US (600 * INT64_C(1000000)) /* a link that loses most beats never counts as cut */
 
 /* The node that an operator asked to lead, until that request runs out; 0: none. The log's time stands still while no entry is written; the leader's does not. */

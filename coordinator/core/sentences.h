@@ -1,4 +1,4 @@
-/* Every sentence about the replicated state. The state holds a row's word and its values; core/phrase fills in the sentence when somebody reads it.
+/* The sentence of every event, and of every reason that the replicated state keeps. The state holds a row's word and its values; core/phrase fills in the sentence when somebody reads it.
  *
  * A sentence may be reworded at any time, but its word and the order of its values must stay. A value is a name, a number, a text that came in an entry, or a
  * phrase. [...] is left out when its value is empty. A name that ends with _ms is said as a span ("14 s"). */
