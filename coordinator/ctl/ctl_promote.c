@@ -413,10 +413,11 @@ static int await_commits(const struct ctl *ctl, const char *from, int64_t began_
             return CTL_OK;
         (void)usleep(FOLLOW_MS * 1000);
     } while (clock_now_us() - began_us < patience_ms * 1000);
-    (void)fprintf(ctl->err,
-                  "coordctl: the service has moved, but no standby is seen to confirm its writes: keep %s running, and "
-                  "see coordctl status\n",
-                  from);
+    (void)fprintf(
+        ctl->err,
+        "coordctl: the service is at that site, but no standby is seen to confirm its writes: keep %s running, and "
+        "see coordctl status\n",
+        from);
     return CTL_TIMED_OUT;
 }
 
@@ -425,8 +426,10 @@ static int move(const struct ctl *ctl, const char *from, const char *to, bool sy
     int exit_code = start(ctl, "/switchover", site_body(ctl, to));
     int64_t moved_us = clock_now_us();
 
-    if (exit_code != CTL_OK || ctl->dry_run || ctl->no_wait || strcmp(from, to) == 0)
+    if (exit_code != CTL_OK || ctl->dry_run || ctl->no_wait)
         return exit_code;
+    if (strcmp(from, to) == 0) /* a script repeats the command that has timed out */
+        return sync ? await_commits(ctl, "the other servers", moved_us) : CTL_OK;
     if (!ctl->json && await_ready(ctl, from, false, WHOLE_MS) == CTL_OK) {
         ctl_print(ctl, "%s is a standby, and could take over\n", from);
         return CTL_OK;

@@ -69,6 +69,8 @@ TEST(a_switchover_does_not_succeed_while_clients_wait_for_the_old_primary)
     assert_int_equal(run("switchover", "site-b", "--json", "--timeout", "4s"), 4);
     assert_says(err, "keep site-a running");
     assert_non_null(parsed());
+    assert_int_equal(run("switchover", "site-b", "--timeout", "1s"), 4);
+    assert_says(err, "keep the other servers running");
 }
 
 TEST(a_dry_run_ends_as_the_apply_would)
