@@ -307,6 +307,8 @@ static void apply(struct applying *a)
         api_refuse_submission(a->x, STATUS_NO_LEADER,
                               "the file matches this node's copy of the configuration, which may be old");
     } else if (a->count == 0 || dry_run) {
+        if (a->behind)
+            text_set(refused.reason, sizeof refused.reason, "this node is behind the leader; use another");
         api_answer(a->x, 200, answer_body(a->applied->config_version, false, refused.reason, a->differences));
         a->differences = NULL;
     } else if (a->in.force[0] != '\0') {

@@ -103,6 +103,7 @@ TEST(a_node_that_is_behind_applies_no_file)
 {
     api_fixture_begin(FIXTURE_BEHIND);
     assert_int_equal(send_file("/v1/config/apply?dry_run=1", SERVICE("app", "2MiB", "1", "5432"), ""), 200);
+    assert_says(answer_text("refused"), "this node is behind the leader");
     assert_int_equal(send_file("/v1/config/apply", SERVICE("app", "2MiB", "1", "5432"), ""), 503);
     assert_says(answer_text("message"), "this node is behind the leader");
 }
