@@ -291,7 +291,7 @@ static bool login_add(char *out, size_t capacity_bytes, const PQconninfoOption *
 static enum status follow(const PQconninfoOption *parsed, const char *host, const char *address, uint16_t port,
                           const char *authority, char *out, size_t capacity_bytes, struct error *err)
 {
-    const char *may = value_of(parsed, "host");
+    const char *may = value_of(parsed, "host"), *mode = value_of(parsed, "sslmode");
     char number[8];
 
     if (may == NULL || value_of(parsed, "user") == NULL)
@@ -299,6 +299,10 @@ static enum status follow(const PQconninfoOption *parsed, const char *host, cons
                          "the connection string needs `host` (the servers that this one may follow) and `user`");
     if (value_of(parsed, "hostaddr") != NULL && strchr(may, ',') != NULL)
         return error_set(err, STATUS_INVALID, "`hostaddr` cannot go with several hosts: leave it out");
+    if (mode != NULL && text_has_word("prefer allow", mode)) /* pg_basebackup -R writes the first */
+        return error_set(
+            err, STATUS_INVALID,
+            "with sslmode=%s any server at that address could ask for the password, or be copied: leave it out", mode);
     if (host == NULL)
         return STATUS_OK;
     if (!list_has(may, host))

@@ -220,6 +220,9 @@ TEST(a_standby_follows_only_whom_its_host_names)
     assert_int_equal(pg_conninfo_follow(own, "10.3.0.5", NULL, 5432, "/etc/ca", out, 100, &err), STATUS_FULL);
     assert_int_equal(pg_conninfo_follow("host=a user=r,password=x", NULL, NULL, 0, NULL, NULL, 0, &err),
                      STATUS_INVALID);
+    assert_int_equal(pg_conninfo_follow("host=a user=r sslmode=prefer", NULL, NULL, 0, NULL, NULL, 0, &err),
+                     STATUS_INVALID);
+    assert_says(err.text, "with sslmode=prefer any server");
     assert_int_equal(pg_conninfo_follow("user=r", NULL, NULL, 0, NULL, NULL, 0, &err), STATUS_INVALID);
     assert_int_equal(pg_conninfo_follow("host=a user=r pass", NULL, NULL, 0, NULL, NULL, 0, &err), STATUS_INVALID);
 }
