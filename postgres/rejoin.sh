@@ -64,7 +64,10 @@ forget_needless_address() {
     local by_name both="^(.*host='[^,']*),[^']*' hostaddr='[^']*,('.*)\$"
     [[ $primary =~ $both ]] || return 0
     by_name=${BASH_REMATCH[1]}${BASH_REMATCH[2]}
-    ! timeout 1 "$bin/psql" -Xw -d "$by_name replication=true" -c IDENTIFY_SYSTEM &>/dev/null || primary=$by_name # pg_hba.conf may know only one address
+    # pg_hba.conf may know only one address, and has a line of its own for each login.
+    timeout 1 "$bin/psql" -Xw -d "$by_name replication=true" -c IDENTIFY_SYSTEM &>/dev/null || return 0
+    timeout 1 "$bin/psql" -Xw -d "$by_name dbname=postgres" -c '' &>/dev/null || return 0
+    primary=$by_name
 }
 
 # pg_rewind reads every file of both servers. The usual obstacles are a copy of a settings file that root has made, and the lost+found of a volume.

@@ -2,6 +2,7 @@
 import os
 import socket
 import unittest
+from pathlib import Path
 
 from test_lease_guard_support import BIN, run_as_account, wait_until
 from test_rejoin import Pair
@@ -107,6 +108,21 @@ class FilesTest(Pair):
         run_as_account("touch", f"{self.new.data}/notes")
         self.part()
         self.assertRegex(self.rejoin().stdout, 'copied; .*why it was not rewound: .*"notes" is of different type')
+
+    def test_the_address_stays_if_pg_hba_conf_refuses_one_of_the_two_logins_by_name(self):
+        self.part(lost=False)
+        self.new.sql("CREATE ROLE follower LOGIN SUPERUSER")
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            port = free.getsockname()[1]
+        hba = Path(self.new.data, "pg_hba.conf")
+        hba.write_text("local postgres follower reject\n" + hba.read_text(encoding="utf-8"), encoding="utf-8")
+        self.new.configure({"listen_addresses": "'127.0.0.1'", "port": str(port)})
+        self.new.port = port
+        self.new.restart()
+        self.new.must_open(epoch=2)
+        place = self.new.directory
+        done = self.rejoin(primary=f"user=follower host='{place},{place}' hostaddr='127.0.0.1,' port='{port}'")
+        self.assertEqual(done.returncode, 0, done.stdout)
 
 
 if __name__ == "__main__":
