@@ -35,6 +35,8 @@ struct rejoiner {
     struct child *child;
     struct child *trial;   /* of the logins; it may run beside those */
     unsigned trial_site;   /* an index into the service's sites */
+    site_id trial_at;      /* that site */
+    uint32_t answering;    /* as last given to rejoiner_try() */
     site_id trial_primary; /* while it began; SITE_NONE: there was no trial yet */
     int64_t trial_due_us;
     bool refused; /* the last trial */
@@ -202,9 +204,11 @@ void rejoiner_cancel(struct rejoiner *r)
 static void on_tried(void *ctx, const struct child_result *result, const struct error *err)
 {
     struct rejoiner *r = ctx;
-    /* A trial that runs out of time may have met a silent server, which status tells anyway. */
-    bool refused = err != NULL ? err->status != STATUS_TIMED_OUT && err->status != STATUS_CANCELED
-                               : result->exit_code != 0 && result->exit_code != EXIT_NO_ANSWER;
+    bool silent = err != NULL ? err->status == STATUS_TIMED_OUT : result->exit_code == EXIT_NO_ANSWER;
+    /* A server that is away is told by status anyway. But the probes may take another way to it, or another login. */
+    bool refused = silent        ? (r->answering >> r->trial_at & 1) != 0
+                   : err != NULL ? err->status != STATUS_CANCELED
+                                 : result->exit_code != 0;
     char reason[ERROR_TEXT_MAX];
 
     r->trial = NULL;
@@ -214,7 +218,10 @@ static void on_tried(void *ctx, const struct child_result *result, const struct 
     r->trial_due_us = clock_now_us();
     rejoiner_reason(result, reason, sizeof reason);
     if (refused && r->refused) {
-        text_set(r->flaw, sizeof r->flaw, "%s: %s", TEXT_SHORT(r->trial_host, 60), err != NULL ? err->text : reason);
+        text_set(r->flaw, sizeof r->flaw, "%s: %s", TEXT_SHORT(r->trial_host, 60),
+                 err != NULL ? err->text
+                 : silent    ? "it answers the probes, but not the login of rejoin:; check its hostaddr"
+                             : reason);
         r->trial_due_us += TRIAL_AGAIN_US;
     } else if (refused) {
         r->trial_due_us += TRIAL_SECOND_US;
@@ -252,10 +259,11 @@ static bool has_host(const struct service_config *service, const char *host)
 
 /* A site that the node's file does not let it follow is passed over, unless that leaves a primary with none. */
 void rejoiner_try(struct rejoiner *r, const struct service_config *service, site_id own, const char *slot,
-                  site_id primary)
+                  site_id primary, uint32_t answering)
 {
     int64_t now_us = clock_now_us();
 
+    r->answering = answering;
     if (r->trial != NULL || r->child != NULL)
         return;
     if (r->trial_primary != primary && r->trial_primary != SITE_NONE) {
@@ -273,6 +281,7 @@ void rejoiner_try(struct rejoiner *r, const struct service_config *service, site
         if (site->site == own || site->site == primary)
             continue;
         text_set(r->trial_host, sizeof r->trial_host, "%s", site->host);
+        r->trial_at = site->site;
         r->trial = rejoiner_trial_begin(r, site, slot, on_tried, r);
         if (r->trial != NULL)
             return;

@@ -37,9 +37,10 @@ bool rejoiner_is_busy(const struct rejoiner *r); /* that, or a look */
 void rejoiner_look(struct rejoiner *r, enum rejoin_scope scope);
 /* `slots`: this site's replication slot, then those of the other sites, with commas. */
 void rejoiner_begin(struct rejoiner *r, const struct site_config *primary, const char *slots);
-/* Call often while the server runs. Now and then it tries the logins of a rejoin at a site that may be the next primary. */
+/* Call often while the server runs. Now and then it tries the logins of a rejoin at a site that may be the next primary.
+ * `answering`: a bit for each site whose server has let this node's last probe log in. */
 void rejoiner_try(struct rejoiner *r, const struct service_config *service, site_id own, const char *slot,
-                  site_id primary);
+                  site_id primary, uint32_t answering);
 /* Why the last such try failed, at which host; "": it did not. */
 const char *rejoiner_flaw(const struct rejoiner *r);
 /* One such try, now, whose result goes to `done` alone: exit code 0 has passed. NULL: the node's file does not let the server follow that site. */

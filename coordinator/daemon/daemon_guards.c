@@ -90,6 +90,18 @@ static void follow_partner(const struct asked *a, struct daemon_guard *guard)
     standby_names_follow(guard->standby_names, a->guard.instance, slot);
 }
 
+static uint32_t answering_sites(const struct daemon *d, service_id service)
+{
+    uint32_t sites = 0;
+
+    for (site_id site = 0; site < SITES_MAX; site++) {
+        const struct sight *sight = prober_sight(d->prober, service, site);
+
+        sites |= (uint32_t)(sight != NULL && sight->observer.looks[LOOK_READ_FRESH].oks > 0) << site;
+    }
+    return sites;
+}
+
 /* Handles an answer from the guard that is verified to run in our data_dir. */
 static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
 {
@@ -100,7 +112,7 @@ static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
 
     partner_slot(s, own, slot);
     if (guard->rejoiner != NULL)
-        rejoiner_try(guard->rejoiner, &svc->config, own, slot, svc->primary);
+        rejoiner_try(guard->rejoiner, &svc->config, own, slot, svc->primary, answering_sites(a->daemon, a->service));
     daemon_try_login(guard, svc->config.replication != REPLICATION_ASYNC ? slot : "");
     daemon_try_volumes(guard);
     follow_partner(a, guard);

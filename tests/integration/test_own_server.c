@@ -94,7 +94,7 @@ TEST(a_third_server_that_may_follow_only_the_present_primary_is_a_flaw_with_sync
                                                                         .resolver = resolver });
 
         service.replication = sync ? REPLICATION_SYNC : REPLICATION_ASYNC;
-        rejoiner_try(r, &service, 2, "", 0);
+        rejoiner_try(r, &service, 2, "", 0, 0);
         assert_int_equal(strstr(rejoiner_flaw(r), "b: add that host") != NULL, sync);
         rejoiner_close(r, on_closed, NULL);
     }
@@ -102,31 +102,42 @@ TEST(a_third_server_that_may_follow_only_the_present_primary_is_a_flaw_with_sync
     (void)uv_run(&loop, UV_RUN_DEFAULT);
 }
 
-TEST(a_trial_that_cannot_be_run_is_a_flaw)
+/* Each trial is repeated after ten seconds before it counts, so all cases run side by side. */
+TEST(a_trial_that_cannot_be_run_or_finds_silence_where_the_probes_get_in_is_a_flaw)
 {
     static const struct allowed_program start;
-    static struct service_config service = { .site_count = 2,
-                                             .sites = { { .site = 0, .host = "127.0.0.1" },
-                                                        { .site = 1, .host = "127.0.0.2", .port = 5432 } } };
+    static struct service_config service = {
+        .site_count = 2, .sites = { { .site = 0, .host = "127.0.0.1" }, { .site = 1, .host = "127.0.0.2", .port = 1 } }
+    };
+    enum { AWAY, ANSWERS, NO_PROGRAM, CASE_COUNT };
     struct resolver *resolver = resolver_create(&loop, "127.0.0.1", NULL);
-    struct rejoiner *r =
-        rejoiner_create(&(struct rejoiner_config){ .loop = &loop,
-                                                   .child = { .supervise_path = "/nowhere/coord-supervise" },
-                                                   .data_dir = data_dir,
-                                                   .bin_dir = "",
-                                                   .local = "",
-                                                   .authority = "",
-                                                   .start = &start,
-                                                   .stream = "host=127.0.0.2 user=u",
-                                                   .resolver = resolver });
+    struct rejoiner_config config = { .loop = &loop,
+                                      .data_dir = data_dir,
+                                      .bin_dir = PG_BIN_DIR,
+                                      .local = "",
+                                      .authority = "",
+                                      .start = &start,
+                                      .stream = "host=127.0.0.2 user=u",
+                                      .resolver = resolver };
+    struct rejoiner *r[CASE_COUNT];
 
-    for (int i = 0; i < 600 && rejoiner_flaw(r)[0] == '\0'; i++) {
-        rejoiner_try(r, &service, 0, "", 0);
+    for (int c = 0; c < CASE_COUNT; c++) {
+        config.child.supervise_path = c == NO_PROGRAM ? "/nowhere/coord-supervise" : SUPERVISE_PATH;
+        r[c] = rejoiner_create(&config);
+    }
+    /* Two seconds more, so that a flaw of AWAY would have shown. */
+    for (int i = 0, after = 0; i < 1200 && after < 40; i++) {
+        for (int c = 0; c < CASE_COUNT; c++)
+            rejoiner_try(r[c], &service, 0, "", 0, c == ANSWERS ? 1u << 1 : 1u << 0);
         (void)uv_run(&loop, UV_RUN_NOWAIT);
         (void)usleep(50000);
+        after += rejoiner_flaw(r[ANSWERS])[0] != '\0' && rejoiner_flaw(r[NO_PROGRAM])[0] != '\0';
     }
-    assert_says(rejoiner_flaw(r), "cannot be run");
-    rejoiner_close(r, on_closed, NULL);
+    assert_string_equal(rejoiner_flaw(r[AWAY]), "");
+    assert_says(rejoiner_flaw(r[ANSWERS]), "127.0.0.2: it answers the probes, but not");
+    assert_says(rejoiner_flaw(r[NO_PROGRAM]), "cannot be run");
+    for (int c = 0; c < CASE_COUNT; c++)
+        rejoiner_close(r[c], on_closed, NULL);
     resolver_close(resolver, on_closed, NULL);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
 }
