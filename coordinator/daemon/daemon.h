@@ -68,21 +68,23 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     struct asked *looks_for;          /* the guard's answer that waits for that check */
     struct starter *starter;          /* NULL: the node's file does not say how to start it */
     struct pg *login;                 /* to test whether the server lets this node in */
-    struct data_dir_job *login_look;  /* checks that the login has reached our server; NULL: no check runs */
-    char remark[ERROR_TEXT_MAX];      /* what else is wrong with this server, and the fix; "": nothing */
-    char login_slot[NAME_MAX_BYTES];  /* for the test that is under way */
-    bool login_own;                   /* the last such check has found it there */
-    int64_t login_due_us;             /* when the next test is due */
-    unsigned login_failures;          /* tests in a row that did not get in */
-    unsigned query_timeouts;          /* tests in a row that got in, and then no answer */
-    bool login_unreached;             /* the last login found no server; unlike login_found, any answer ends this */
-    enum obstacle login_found;        /* by the last test that came to an end */
-    char no_login[ERROR_TEXT_MAX];    /* why the login is refused; "": it works, as far as is known */
-    char flaw[ERROR_TEXT_MAX];        /* why a failover to this server would hang; "": nothing was found */
-    char names_flaw[ERROR_TEXT_MAX];  /* why this primary could not leave a failed synchronous standby; the same */
-    bool boxed_in;                    /* of its data_dir, at the last test of the login */
-    char unfenceable
-        [ERROR_TEXT_MAX];         /* why the server could not be proven stopped after a crash; "": nothing was found */
+    struct data_dir_job *
+        login_look; /* checks that the login has reached our server, then inspects its directory; NULL: no check runs */
+    char remark[ERROR_TEXT_MAX];     /* what else is wrong with this server, and the fix; "": nothing */
+    char login_slot[NAME_MAX_BYTES]; /* for the test that is under way */
+    bool login_own;                  /* the last such check has found it there */
+    int64_t login_due_us;            /* when the next test is due */
+    unsigned login_failures;         /* tests in a row that did not get in */
+    unsigned query_timeouts;         /* tests in a row that got in, and then no answer */
+    bool login_unreached;            /* the last login found no server; unlike login_found, any answer ends this */
+    enum obstacle login_found;       /* by the last test that came to an end */
+    char no_login[ERROR_TEXT_MAX];   /* why the login is refused; "": it works, as far as is known */
+    char flaw[ERROR_TEXT_MAX];       /* why a failover to this server would hang; "": nothing was found */
+    char names_flaw[ERROR_TEXT_MAX]; /* why this primary could not leave a failed synchronous standby; the same */
+    bool boxed_in;                   /* of its data_dir, at the last test of the login */
+    /* Why the server could not be proven stopped after a crash; "": nothing was found. */
+    char unfenceable[ERROR_TEXT_MAX];
+    unsigned inspect_failures;    /* in a row */
     int64_t inspect_due_us;       /* when that is tested again */
     struct data_dir_job *volumes; /* waits for the tablespaces' file systems; NULL: they have answered */
     int64_t volumes_due_us;       /* when they are asked again */

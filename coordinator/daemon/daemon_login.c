@@ -95,15 +95,17 @@ static void on_rights(void *ctx, const struct pg_result *result, const struct er
 static void on_inspected(void *ctx, const struct data_dir_state *state, const struct error *err)
 {
     struct daemon_guard *guard = ctx;
+    const char *why = err != NULL ? err->text
+                      : state->life == DATA_DIR_RUNNING && state->attached_count == 0
+                          ? "coordd must run in PostgreSQL's IPC namespace"
+                          : "";
 
     guard->login_look = NULL;
-    text_set(guard->unfenceable, sizeof guard->unfenceable, "%s",
-             err != NULL ? err->text
-             : state->life == DATA_DIR_RUNNING && state->attached_count == 0
-                 ? "coordd must run in PostgreSQL's IPC namespace"
-                 : "");
-    if (guard->unfenceable[0] == '\0')
+    guard->inspect_failures = why[0] != '\0' ? guard->inspect_failures + 1 : 0;
+    if (guard->inspect_failures == 0)
         guard->inspect_due_us = clock_now_us() + INSPECT_PERIOD_US;
+    /* A process that ends during the look can fail it once. */
+    text_set(guard->unfenceable, sizeof guard->unfenceable, "%s", guard->inspect_failures >= LOGIN_FAILURES ? why : "");
 }
 
 /* If the directory cannot be looked at, the previous obstacle is kept. Every step looks at it too, and would fail in the same way. */
