@@ -252,8 +252,7 @@ static void on_connection(uv_stream_t *listener, int uv_status)
     if (uv_status != 0 || t->closing || accept_put_off(&t->pace, listener, on_connection))
         return;
     struct channel *channel = channel_create(t->config.loop, AF_UNSPEC, &err);
-    if (channel == NULL)
-        return;
+    ASSERT(channel != NULL); /* libuv would watch the listener no more, and the node would be deaf for good */
     if (uv_accept(listener, channel_stream(channel)) == 0)
         incoming_create(t, channel);
     else

@@ -4,7 +4,6 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "io/address.h"
-#include "io/log.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -39,7 +38,7 @@ static void on_connection(uv_stream_t *listener, int uv_status)
     struct http_listener *l = listener->data;
 
     if (uv_status != 0)
-        log_event(LOG_LEVEL_WARNING, "api_accept_failed", "reason=%s", uv_strerror(uv_status));
+        http_server_refused(l->server, "", uv_strerror(uv_status)); /* counted, since it may recur at once */
     else if (!accept_put_off(&l->pace, listener, on_connection))
         http_connection_accept(l);
 }
