@@ -8,8 +8,8 @@
 
 #include "miscadmin.h"
 
-/* Two lines: the data directory, the host's name. */
-static bool names_this_server(char *text, const char *host)
+/* Two lines: the data directory, the host's name. False and *unsure: a path could not be looked up, so the file may be right. */
+static bool names_this_server(char *text, const char *host, bool *unsure)
 {
     char wanted[PATH_MAX];
     char named[PATH_MAX];
@@ -19,9 +19,12 @@ static bool names_this_server(char *text, const char *host)
 
     if (path == NULL || name == NULL || strtok_r(NULL, "\n", &rest) != NULL || path[0] != '/')
         return false;
-    if (realpath(DataDir, wanted) == NULL || realpath(path, named) == NULL)
+    if (strcmp(name, host) != 0)
         return false;
-    return strcmp(wanted, named) == 0 && strcmp(name, host) == 0;
+    if (realpath(DataDir, wanted) != NULL && realpath(path, named) != NULL)
+        return strcmp(wanted, named) == 0;
+    *unsure = errno != ENOENT && errno != ENOTDIR;
+    return false;
 }
 
 static bool is_safe_file(int fd)
@@ -47,7 +50,7 @@ bool break_glass_read(void)
     char text[PATH_MAX + 128];
     struct utsname host;
     ssize_t got;
-    bool valid;
+    bool valid, unsure = false;
     int fd = open(BREAK_GLASS_FILE, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 
     if (fd < 0) {
@@ -61,13 +64,14 @@ bool break_glass_read(void)
     close(fd);
     if (got >= 0)
         text[got] = '\0';
-    if (got < 0 || !names_this_server(text, host.nodename)) {
-        ereport(WARNING, (errmsg("lease_guard: \"%s\" is ignored: it does not name this server", BREAK_GLASS_FILE),
+    if (got < 0 || !names_this_server(text, host.nodename, &unsure)) {
+        ereport(WARNING, (errmsg("lease_guard: \"%s\" is ignored: %s", BREAK_GLASS_FILE,
+                                 unsure ? "its path cannot be looked up" : "it does not name this server"),
                           errhint("It must have two lines, the data directory \"%s\" and the host's name as \"uname "
                                   "-n\" prints it, belong to the "
                                   "server's user or root, and be writable by nobody else.",
                                   DataDir)));
-        if (got >= 0) /* a file that was not read may be the only sign of writes under broken glass */
+        if (got >= 0 && !unsure) /* a file that could not be judged may be the only sign of writes under broken glass */
             set_aside();
         return false;
     }

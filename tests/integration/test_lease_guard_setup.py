@@ -187,6 +187,13 @@ class SetupTest(unittest.TestCase):
                 server.stop()
                 os.truncate(server.log_path, 0)
 
+    def test_glass_whose_path_cannot_be_looked_up_stays_as_a_sign(self):
+        server = self.server(start=False)
+        os.symlink("loop", f"{server.directory}/loop")
+        path = self.put_glass(server, f"{server.directory}/loop\n{os.uname().nodename}\n")
+        server.start()
+        self.assertEqual((server.status()["state"], os.path.exists(path)), ("closed", True))
+
     def test_a_copy_of_the_data_directory_copies_no_broken_glass(self):
         server = self.server(start=False)
         self.put_glass(server, f"{server.data}\n{os.uname().nodename}\n")
