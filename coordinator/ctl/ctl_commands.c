@@ -208,7 +208,8 @@ static int check(const struct ctl *ctl, const struct ctl_command *command, char 
     if (ctl->operand_count < command->operands_min)
         return ctl_usage(ctl, "%s: an operand is missing: coordctl %s %s", name.text, name.text, command->usage);
     /* The node would take an empty name for none, and choose a site itself. */
-    if ((ctl->site != NULL && ctl->site[0] == '\0') || (ctl->operand_count > 0 && ctl->operands[0][0] == '\0'))
+    if ((ctl->site != NULL && ctl->site[0] == '\0') || (ctl->runbook != NULL && ctl->runbook[0] == '\0') ||
+        (ctl->operand_count > 0 && ctl->operands[0][0] == '\0'))
         return ctl_usage(ctl, "%s: a name is empty: is a variable of your script not set?", name.text);
     if (ctl->force != NULL && ctl->reason == NULL && strstr(command->usage, "--force=GATE") != NULL)
         return ctl_usage(ctl, "%s: --force needs --reason \"WHY\"; the reason is recorded", name.text);

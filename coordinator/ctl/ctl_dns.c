@@ -304,8 +304,8 @@ static const char *given_address(const struct ctl *ctl, const char *node)
 static enum status find_checks(struct plan *p, const struct json_t *member, char host[HOST_TEXT_MAX], uint16_t *port,
                                struct error *err)
 {
-    const char *node = json_look_text(member, "name"), *given = given_address(p->ctl, node);
-    const char *from = given != NULL ? given : json_look_text(member, "address");
+    const char *node = ctl_word(member, "name"), *given = given_address(p->ctl, node);
+    const char *from = given != NULL ? given : ctl_word(member, "address");
     char address[HOST_TEXT_MAX];
 
     text_set(address, sizeof address, "%.*s", (int)strcspn(from, ","), from);
@@ -331,12 +331,14 @@ static enum status plan_checks(struct plan *p, const char *service, unsigned pla
     size_t count = json_item_count(p->members);
     struct sockaddr_storage parsed;
 
-    for (unsigned i = 0; i < count && i < NODES_MAX; i++) {
+    if (count > NODES_MAX)
+        return error_set(err, STATUS_FAILED, "the node lists more members than a cluster can have");
+    for (unsigned i = 0; i < count; i++) {
         const struct json_t *member = json_item(p->members, i);
 
         nodes[i] = (struct node_check){ .service = service,
                                         .site = p->places[place].site,
-                                        .node = json_look_text(member, "name"),
+                                        .node = ctl_word(member, "name"),
                                         .host = hosts[i],
                                         .number = i + 1 };
         if (find_checks(p, member, hosts[i], &nodes[i].port, err) != STATUS_OK)
@@ -510,7 +512,7 @@ static enum status plan_all(struct plan *p, const struct json_t *config, struct 
     struct services_context context = { { services_offline_site, services_offline_name, &p->sites, action_records() },
                                         NULL };
     struct services_config *services = calloc(1, sizeof *services);
-    const char *yaml = json_look_text(config, "yaml");
+    const char *yaml = ctl_word(config, "yaml");
     struct yaml *y = yaml_from_bytes("the applied services file", yaml, strlen(yaml));
     enum status result;
 

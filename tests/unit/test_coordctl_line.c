@@ -248,6 +248,7 @@ TEST(an_empty_name_is_not_taken_for_none)
     assert_says(err, "a name is empty");
     assert_int_equal(run("approve", "17", ""), 2);
     assert_says(err, "name is empty");
+    assert_int_equal(run("plan", "--runbook", ""), 2);
     assert_int_equal(run("promote", ""), 2);
     assert_says(err, "a name is empty");
 }
