@@ -76,6 +76,7 @@ enum status kept_states_list(const char *data_dir, struct kept_list *out, struct
 {
     const size_t capacity = sizeof out->names / sizeof out->names[0];
     char path[PATH_MAX];
+    enum status status;
     DIR *dir;
 
     out->count = 0;
@@ -83,7 +84,7 @@ enum status kept_states_list(const char *data_dir, struct kept_list *out, struct
     dir = opendir(path);
     if (dir == NULL)
         return errno == ENOENT ? STATUS_OK : error_set(err, STATUS_FAILED, "%s: %m", path);
-    for (struct dirent *e; (e = readdir(dir)) != NULL;) {
+    for (struct dirent *e; (errno = 0, e = readdir(dir)) != NULL;) {
         if (time_of(e->d_name) < 0)
             continue;
         if (out->count < capacity)
@@ -95,8 +96,9 @@ enum status kept_states_list(const char *data_dir, struct kept_list *out, struct
         memcpy(out->names[out->count - 1], e->d_name, KEPT_NAME_BYTES);
         qsort(out->names, out->count, KEPT_NAME_BYTES, by_name);
     }
+    status = errno == 0 ? STATUS_OK : error_set(err, STATUS_FAILED, "%s: %m", path); /* the newest may be missing */
     (void)closedir(dir);
-    return STATUS_OK;
+    return status;
 }
 
 enum status kept_state_read(const char *data_dir, const char *name, struct state *out, struct error *err)
