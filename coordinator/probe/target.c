@@ -361,6 +361,7 @@ static bool locate(struct target *t, const struct resolve_result *result)
 
     choose_address(t, result, address);
     if (place_login(t->owner.config, &t->place, address, conninfo, &err) != STATUS_OK) {
+        explicit_bzero(conninfo, sizeof conninfo);
         trouble(t, &err);
         return false; /* the timer's turn tries again */
     }
