@@ -159,8 +159,10 @@ static void judge_lost(const struct state *s, service_id service, site_id target
                     to, svc->config.name);
     else
         text_add(out->way_out, sizeof out->way_out, "%scoordctl promote %s -s %s%s",
-                 svc->paused && svc->paused_until_ms != 0 ? "coordctl pause without --for, then " : "", to,
-                 svc->config.name,
+                 svc->paused && svc->paused_until_ms != 0
+                     ? "keep the pause from running out (coordctl pause without --for), then "
+                     : "",
+                 to, svc->config.name,
                  svc->paused ? " (during a pause it asks for more options); then status says when to resume" : "");
     if (no_standby)
         offer_other_standby(s, service, out);
@@ -234,8 +236,7 @@ static void judge_logins(const struct state *s, const struct service *svc, struc
             state_site_name(s, svc->primary));
     api_way_out(out,
                 "event=opinion in coordd's log has the error; logins may wait for a lock (ps shows `waiting`), or the "
-                "postmaster be "
-                "stopped or overloaded; after a kill -9, %s",
+                "postmaster may be stopped or overloaded. If you kill -9 the postmaster, %s",
                 service_enforced(svc) ? "coord restarts PostgreSQL or fails over"
                                       : "start it yourself: coord does not, while the lease is not enforced");
     if (svc->operation.state == OPERATION_PREPARING)
@@ -398,7 +399,7 @@ static void judge_service(const struct state *s, service_id service, const struc
 
     if (promises->superseded_by != 0) {
         api_say(out, API_CRITICAL,
-                "%s has gone on by a forced recovery: what this node knows is old, and it does nothing",
+                "%s belongs to a cluster that was recovered by force: this node is out of date, and does nothing",
                 state_node_name(s, promises->superseded_by));
         api_way_out(out, "stop coordd and run coordd quarantine here; if the recovery was a mistake: docs/members.md");
         return;

@@ -97,7 +97,7 @@ bool api_judge_server(const struct state *s, const struct service *svc, struct a
         text_add(
             out->way_out, sizeof out->way_out,
             "; or, to give up what the server there lacks, follow \"Going on with an older copy\" in docs/runbook.md. "
-            "Do not pause before: that accepts it");
+            "Do not pause yet: a pause accepts that server's data");
     return true;
 }
 
@@ -115,10 +115,11 @@ void api_judge_guest(const struct state *s, const struct service *svc, struct ap
         out, API_CRITICAL,
         "nothing is written: %s at %s gets no lease, because the server that held the last one may be a paused guest",
         state_node_name(s, svc->views[svc->primary].executor), state_site_name(s, svc->primary));
-    api_way_out(out,
-                "make sure that the earlier server has stopped, then coordctl pause %s, wait until its lease is live, "
-                "and coordctl resume %s",
-                svc->config.name, svc->config.name);
+    api_way_out(
+        out,
+        "make sure that the earlier server has stopped, then coordctl pause %s, wait until status shows a live lease, "
+        "and coordctl resume %s",
+        svc->config.name, svc->config.name);
 }
 
 void api_judge_ended_lease(const struct state *s, const struct service *svc, struct api_judgement *out)
@@ -145,11 +146,10 @@ void api_judge_ended_lease(const struct state *s, const struct service *svc, str
                 "%s: the lease of %s (epoch %" PRIu64
                 ") is %s, the node that held it was replaced, and nothing proves that its server is closed",
                 writes_without_lease(svc), primary, svc->lease.epoch, lease_state_word(svc->lease.state));
-        api_way_out(
-            out,
-            "make sure that no other server of %s takes writes, then coordctl pause %s, wait until its lease is "
-            "live, and coordctl resume %s",
-            primary, svc->config.name, svc->config.name);
+        api_way_out(out,
+                    "make sure that no other server of %s takes writes, then coordctl pause %s, wait until status "
+                    "shows a live lease, and coordctl resume %s",
+                    primary, svc->config.name, svc->config.name);
     } else {
         api_say(out, API_CRITICAL, "%s: the lease of %s (epoch %" PRIu64 ") is %s, and no new one is granted yet",
                 writes_without_lease(svc), primary, svc->lease.epoch, lease_state_word(svc->lease.state));
@@ -158,7 +158,7 @@ void api_judge_ended_lease(const struct state *s, const struct service *svc, str
             text_add(
                 out->way_out, sizeof out->way_out,
                 "; if its data directory was replaced: make sure that the old server has stopped, coordctl pause %s, "
-                "wait until its lease is live, coordctl resume %s",
+                "wait until status shows a live lease, coordctl resume %s",
                 svc->config.name, svc->config.name);
     }
 }
@@ -169,7 +169,8 @@ static void judge_first_rival(const struct state *s, const struct service *svc, 
     const char *site = state_site_name(s, svc->config.primary), *other = state_site_name(s, rival);
 
     if (service_own_opinion(s, svc, svc->config.primary)->role == ROLE_STANDBY) {
-        api_say(out, API_CRITICAL, "the services file calls %s the primary, but that is a standby, and %s is none",
+        api_say(out, API_CRITICAL,
+                "the services file calls %s the primary, but its server is a standby, and the server at %s is not",
                 site, other);
         api_way_out(out, "write `primary: %s` in the services file, and apply it", other);
         return;
@@ -188,8 +189,8 @@ static void judge_first_unheard(const struct state *s, const struct service *svc
     const char *site = state_site_name(s, svc->config.primary);
 
     api_say(out, API_WARNING,
-            "not guarded yet: %s has no coordinator in contact, and refuses writes if its PostgreSQL was started with "
-            "lease_guard since",
+            "not guarded yet: %s has no coordinator in contact. If its PostgreSQL has started with lease_guard "
+            "meanwhile, it refuses writes",
             site);
     api_way_out(out, "start coordd at %s; its node file must list %s under `local`", site, svc->config.name);
 }
@@ -203,7 +204,8 @@ static void judge_first_doubt(const struct state *s, const struct service *svc, 
             obstacle_why(obstacle));
     api_way_out(out, "%s", phrase_say(phrase_of_obstacle(obstacle, site)).text);
     if (service_enforced(svc))
-        text_add(out->way_out, sizeof out->way_out, "; if it is the right one, coordctl pause %s lets it write",
+        text_add(out->way_out, sizeof out->way_out,
+                 "; if that server really is this service's primary, coordctl pause %s lets it write without a lease",
                  svc->config.name);
 }
 
@@ -330,13 +332,13 @@ static void judge_stand_in(const struct state *s, const struct service *svc, sit
                 : state_site_node(s, site) != 0  ? "start its coordd, and "
                                                  : "coordctl members add a node there, and ");
     if (is_another_copy(service_own_opinion(s, svc, svc->primary)->obstacle))
-        text_add(out->way_out, sizeof out->way_out, "do not give it up: %s has an older copy or another database",
-                 primary);
+        text_add(out->way_out, sizeof out->way_out, "do not give %s up: %s has an older copy or another database",
+                 rival, primary);
     else
         text_add(out->way_out, sizeof out->way_out,
-                 "to give its writes up: stop its PostgreSQL, remove its lease_guard.break_glass, coordctl pause %s; "
-                 "then status says when to resume",
-                 name);
+                 "to lose the writes of %s instead: stop its PostgreSQL, remove its lease_guard.break_glass, coordctl "
+                 "pause %s; then status says when to resume",
+                 rival, name);
 }
 
 bool api_move_is_doubted(const struct state *s, const struct service *svc)
@@ -349,7 +351,7 @@ static void judge_forgotten_move(const struct state *s, const struct service *sv
                                  struct api_judgement *out)
 {
     api_say(out, API_CRITICAL,
-            "%s is no standby, so a move may be forgotten: in the recovered log the primary is %s, %s",
+            "%s is no standby, so the recovered log may lack a move to that site. In that log the primary is %s, %s",
             state_site_name(s, site), state_site_name(s, svc->primary),
             rival_stand_in(svc) != SITE_NONE ? "which gets no lease until you choose a server"
                                              : "and both may take writes");
@@ -379,7 +381,7 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
     if (serves)
         api_way_out(
             out,
-            "stop PostgreSQL at %s. Each server may have writes that the other lacks: copy its data directory away, "
+            "each server may have writes that the other lacks. Stop PostgreSQL at %s, copy its data directory away, "
             "and only then start it with lease_guard and without lease_guard.break_glass, because coord may make it a "
             "standby at once",
             rival);

@@ -383,8 +383,8 @@ void api_judge_troubles(const struct state *s, service_id service, const struct 
                     primary, node);
         else if ((other = troubled_neighbour(s, svc, &troubles[i])) != NULL)
             api_say(out, API_WARNING,
-                    "primary %s; a failover may need a person: %s may keep the machine on, and node %s has a warning "
-                    "about it",
+                    "primary %s; a failover may need a person: service %s shares the primary's machine and may keep it "
+                    "from being switched off; node %s has a warning about that service",
                     primary, other->config.name, node);
         else
             continue;

@@ -181,8 +181,8 @@ static void wait_for_proof(const struct state *s, const struct operation *op, st
         return;
     }
     if (service_vetoed(svc))
-        text_set(out->way_out, sizeof out->way_out, "coordctl abort %" PRIu64 " keeps its writes; to lose them, ",
-                 op->id);
+        text_set(out->way_out, sizeof out->way_out,
+                 "to keep the old primary's writes: coordctl abort %" PRIu64 "; to lose them, ", op->id);
     else if (state_member_slot(s, svc->lease.holder) < 0)
         text_set(out->way_out, sizeof out->way_out,
                  "its node is no member any more: coordctl abort %" PRIu64 " keeps the old primary; else ", op->id);

@@ -32,7 +32,7 @@
     X(FACT_GATES_CLEAR, "gates_clear", EVENT_GATE, "{service}: no gate stands in the way any more") \
     X(FACT_CONFIGURED, "configured", EVENT_CONFIG, "{service} {change} by {who}: configuration version {version}") \
     X(FACT_REMOVED, "removed", EVENT_CONFIG, "service {name} removed by {who}: configuration version {version}") \
-    X(FACT_DATABASE, "database", EVENT_ALARM, "{service}: {site} has another database now (system identifier {system}, it was {before}): if that was meant, every other site needs a new copy; if not, keep them as they are, since they may hold the only one") \
+    X(FACT_DATABASE, "database", EVENT_ALARM, "{service}: {site} has another database now (system identifier {system}, it was {before}): if you intended this, every other site needs a new copy; if not, leave the other sites' servers alone: they may hold the only copy of the earlier database") \
     X(FACT_GLASS_BROKEN, "glass_broken", EVENT_ALARM, "{service}: PostgreSQL at {site} takes writes without a lease (lease_guard.break_glass?), or has done so: no failover until you remove that file and restart PostgreSQL, or the server is fenced") \
     X(FACT_GRANTED, "granted", EVENT_LEASE, "{service}: lease granted to {site}, epoch {epoch}, held by node {node}") \
     X(FACT_GRANTED_UNENFORCED, "granted", EVENT_LEASE, "{service}: lease granted to {site}, epoch {epoch}, held by node {node} (not enforcing)") \
@@ -109,7 +109,7 @@
     X(FACT_MACHINE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} is off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
     X(FACT_MACHINE_MAYBE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} may be off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
     X(FACT_OTHER_DIRECTORY, "other_directory", EVENT_ALARM, "{service}: the primary at {site} now runs in another data directory. Make sure that the previous server has stopped: no lease or fence will end its writes") \
-    X(FACT_OLDER_COPY, "database", EVENT_ALARM, "{service}: the server at {site} now lacks writes that were acknowledged: if that was meant, every other site needs a new copy; if not, keep them as they are, since they may hold those writes") \
+    X(FACT_OLDER_COPY, "database", EVENT_ALARM, "{service}: the server at {site} now lacks writes that were acknowledged: if you intended this, every other site needs a new copy; if not, leave the other sites' servers alone: they may hold those writes") \
     X(FACT_STAND_IN, "stand_in", EVENT_ALARM, "{service}: {site} may have been promoted, under broken glass or in a move that the log lacks, so {primary} gets no lease until a person chooses between them") \
     X(FACT_RIVAL, "rival", EVENT_ALARM, "{service}: {site} is not the primary, but its PostgreSQL is no standby, and may have taken writes without a lease")
 
@@ -193,8 +193,8 @@
     X(PHRASE_STANDBY_WAITS, "standby_waits", "{site} waits for {what}[; last: {detail}]") \
     X(PHRASE_NO_CANDIDATE, "no_candidate", "the service has no standby") \
     X(PHRASE_OTHER_NOT_READY, "other_not_ready", "{target} is lost, and {site} was not ready") \
-    X(PHRASE_UNREADY_AHEAD, "unready_ahead", "{site} was not ready, but has {bytes} bytes more than {target}: abort first. If it kept the history from before a restore, then stop its PostgreSQL and promote the other; if not, promote it with --force=ready") \
-    X(PHRASE_AHEAD, "ahead", "{site} is ahead of {target} (0x{lsn} on timeline {timeline}): abort, and promote that site; but if it kept the history from before a restore, stop its PostgreSQL after the abort and try again") \
+    X(PHRASE_UNREADY_AHEAD, "unready_ahead", "{site} was not ready, but has {bytes} bytes more than {target}: abort, then promote the site that has more, with --force=ready. But if its extra WAL is from before a restore of the primary, stop its PostgreSQL and promote the other site") \
+    X(PHRASE_AHEAD, "ahead", "{site} is ahead of {target} (0x{lsn} on timeline {timeline}): abort, then promote the site that is ahead. But if its extra WAL is from before a restore of the primary, stop its PostgreSQL and repeat your command instead") \
     X(PHRASE_EXECUTOR_REMOVED, "executor_removed", "the node that measured the standby at {site} is no member any more, so this operation cannot promote it") \
     X(PHRASE_FENCE_VOID, "fence_void", "{from} may have acknowledged writes after it was fenced, which {to} would lack: coordctl events says why") \
     X(PHRASE_NOT_ALL_RECEIVED, "not_all_received", "{to} has not received all that {from} wrote: {bytes} bytes are missing") \
@@ -280,7 +280,7 @@
     X(PHRASE_OUTAGE_AWAY, "outage_away", "the service had an outage while it ran at {site}") \
     X(PHRASE_TOO_SLOW, "too_slow", "the move to {site} missed the objective: it took {took} ms, and {allowed} ms are allowed") \
     X(PHRASE_STEP_FAILED, "step_failed", "step {step} failed: {detail}") \
-    X(PHRASE_CLONE_ELSEWHERE, "clone_elsewhere", "the clone was made on the host of {node}, and the teardown ran on another: coord-clone drop DRILL_DIR there") \
+    X(PHRASE_CLONE_ELSEWHERE, "clone_elsewhere", "the teardown ran on another host than the clone: run coord-clone drop DRILL_DIR on the host of {node}") \
     X(PHRASE_LOST_WRITES, "lost_writes", "the move to {site} lost {bytes} bytes of WAL, and {allowed_bytes} are allowed") \
     X(PHRASE_STEP_NOT_DONE, "step_not_done", "step {step} was not done: {detail}") \
     X(PHRASE_FINDING, "finding", "step {step} at {site}: {detail}")
@@ -294,8 +294,8 @@
     X(OBSTACLE_ELSEWHERE, "guard_elsewhere", "correct data_dir under local:, or give each server a lease_guard.socket of its own", "another server answers at guard_socket, or one that coordd cannot see") \
     X(OBSTACLE_OPEN, "guard_open", "if it has taken writes, stop PostgreSQL and copy its data directory away; then remove lease_guard.break_glass and restart PostgreSQL", "lease_guard enforces nothing") \
     X(OBSTACLE_GLASS_FILE, "glass_file", "if it has taken writes, copy its data directory away; remove lease_guard.break_glass before you start PostgreSQL", "with that file it would take writes without a lease") \
-    X(OBSTACLE_DATABASE, "other_database", "only if the primary has the right database, make a new copy of the primary", "its server holds another database than the service's") \
-    X(OBSTACLE_LACKS, "lacks_writes", "put the newest copy back", "it lacks writes that were acknowledged") \
+    X(OBSTACLE_DATABASE, "other_database", "only if the primary has the right database, copy that database over the server", "its server holds another database than the service's") \
+    X(OBSTACLE_LACKS, "lacks_writes", "put the newest copy back", "its server lacks writes that were acknowledged") \
     X(OBSTACLE_TARGET, "recovery_target", "unless it is being restored, remove recovery_target* and restart PostgreSQL", "with that setting the server stops when it is promoted") \
     X(OBSTACLE_PAUSED, "replay_paused", "raise the setting that its log names and restart; if it names none, SELECT pg_wal_replay_resume()", "replay is paused, by hand or because a setting is lower than the primary's") \
     X(OBSTACLE_HOT_STANDBY, "hot_standby", "set hot_standby = on and restart PostgreSQL", "nobody can connect to promote it") \
@@ -303,7 +303,7 @@
     X(OBSTACLE_READ_ONLY, "read_only", "make the data directory, its pg_wal and postgresql.auto.conf writable", "it cannot be promoted read-only") \
     X(OBSTACLE_REJOINS, "rejoins", "wait for the server, or end its rejoin by restarting coordd", "it is being made a standby again") \
     X(OBSTACLE_STRANDED, "stranded", "see event=rejoin_failed in coordd's log", "it could not be made a standby again, and is tried again") \
-    X(OBSTACLE_CLONE, "clone", "make a new copy of the primary", "its server is a copy that was made for a drill") \
+    X(OBSTACLE_CLONE, "clone", "copy the primary's database over the server", "its server is a copy that was made for a drill") \
     X(OBSTACLE_RIGHTS, "no_rights", "correct user and dbname in conninfo, or repeat the GRANTs of setup.sql, for coordd", "coordd lacks a right that a promotion needs") \
     X(OBSTACLE_ALTER_SYSTEM, "no_alter_system", "set allow_alter_system = on and reload PostgreSQL", "a promotion needs ALTER SYSTEM") \
     X(OBSTACLE_DISK_FULL, "disk_full", "make room on the disks of PostgreSQL's data directory and pg_wal", "there is no room for the files that a promotion writes") \

@@ -131,8 +131,8 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
 
     if (guard != NULL && guard->glass_broken) { /* in a pause the log cannot tell that from a bypass */
         text_set(out, capacity_bytes,
-                 "the server of %s at %s was started under broken glass: remove its lease_guard.break_glass before "
-                 "its next start; but if it is not the primary's, first read Breaking the glass in docs/lease_guard.md",
+                 "the server of %s at %s was started under broken glass. If it is not the primary, first read Breaking "
+                 "the glass in docs/lease_guard.md. Then remove its lease_guard.break_glass before its next start",
                  name, d->config->site);
         return;
     }

@@ -31,7 +31,7 @@ def a_refused_copy_does_not_reach_the_standby_through_the_archive(stage: Stage) 
     shutil.rmtree(primary.data_dir)
     backup.rename(primary.data_dir)
     primary.start()
-    await_obstacle(stage, "site-a", "it lacks writes that were acknowledged")
+    await_obstacle(stage, "site-a", "its server lacks writes that were acknowledged")
     primary.stop()  # which completes its segment
     lab.node("site-c").ctl_text("promote", "site-b", timeout_s=60)
     stage.moved()

@@ -167,7 +167,7 @@ def a_primary_from_a_snapshot_that_passes_the_mark_does_not_overwrite_its_partne
     primary.execute("SELECT pg_switch_wal()")  # its WAL now ends after the partner's
     for name in ("a1", *away):
         lab.node(name).start()
-    await_obstacle(stage, "site-a", "it lacks writes that were acknowledged")
+    await_obstacle(stage, "site-a", "its server lacks writes that were acknowledged")
     primary.stop()
     primary.start()
     refuses(primary, stage, 2)

@@ -269,7 +269,7 @@ def a_foreign_database_is_never_promoted(stage: Stage) -> None:
     standby.enable_guard()
     standby.start()
     await_obstacle(stage, "site-b", "another database")
-    nobody_moves_it(stage, "make a new copy of the primary at site-b")
+    nobody_moves_it(stage, "copy that database over the server at site-b")
 
 
 @scenario(timing=QUIET)
@@ -283,7 +283,7 @@ def last_nights_copy_at_the_primary_is_not_led_by(stage: Stage) -> None:
     shutil.rmtree(server.data_dir)
     backup.rename(server.data_dir)
     server.start()
-    await_obstacle(stage, "site-a", "it lacks writes that were acknowledged")
+    await_obstacle(stage, "site-a", "its server lacks writes that were acknowledged")
     server.execute("VACUUM", "postgres")
     server.execute("SELECT pg_switch_wal()")  # as archive_timeout does
     server.execute("CHECKPOINT", "postgres")

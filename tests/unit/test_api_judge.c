@@ -261,8 +261,8 @@ TEST_ON(a_holder_that_was_replaced_and_proves_nothing_is_named_with_the_way_out,
     assert_accepted(core_executor(k, A, 15), k);
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_non_null(strstr(judge(k)->summary, "nothing proves that its server is closed"));
-    assert_non_null(
-        strstr(judge(k)->way_out, "then coordctl pause app, wait until its lease is live, and coordctl resume app"));
+    assert_non_null(strstr(judge(k)->way_out,
+                           "then coordctl pause app, wait until status shows a live lease, and coordctl resume app"));
 }
 
 TEST_ON(after_a_lease_that_was_not_enforced_a_new_directory_has_its_way_out, struct core *k)

@@ -56,7 +56,8 @@ TEST_ON(a_synchronous_service_is_not_told_that_resume_starts_its_failover, struc
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_says(judge(k)->way_out, "coordctl promote site-b -s app (during a pause it asks for more options)");
     core_app(k)->paused_until_ms = k->now_ms + 60000;
-    assert_says(judge(k)->way_out, "coordctl pause without --for, then coordctl promote");
+    assert_says(judge(k)->way_out,
+                "keep the pause from running out (coordctl pause without --for), then coordctl promote");
 }
 
 /* Without its partner, a virtual machine that was only paused could acknowledge writes after the move. */
@@ -344,7 +345,7 @@ TEST_ON(a_warning_about_a_service_that_keeps_the_machine_on_is_one_about_its_nei
         api_judge(&k->state, APP, &promises, k->now_ms, &out);
         assert_int_equal(out.health, spared < 5 ? API_OK : API_WARNING);
     }
-    assert_says(out.summary, "shop may keep the machine on");
+    assert_says(out.summary, "service shop shares the primary's machine");
 }
 
 /* The services file cannot be changed while the proposal stands. */
@@ -368,7 +369,7 @@ TEST_ON(a_node_beside_another_server_than_a_paused_guest_has_its_way_out, struct
         k->state.members[state_member_slot(&k->state, NODE_A)].heard = heard;
         assert_accepted(core_pass_in_log(k, 10000), k);
         assert_says(judge(k)->summary, "the server that held the last one may be a paused guest");
-        assert_says(judge(k)->way_out, "has stopped, then coordctl pause app, wait until its lease is live");
+        assert_says(judge(k)->way_out, "has stopped, then coordctl pause app, wait until status shows a live lease");
     }
     text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
     assert_says(judge(k)->summary, "a failover to site-b starts");
@@ -407,10 +408,10 @@ TEST_ON(giving_a_stand_in_up_does_not_advise_a_resume_that_could_stop_writes, st
     core_app(k)->views[B].rival = core_app(k)->views[B].stands_in = true;
     assert_says(judge(k)->way_out, "coordctl pause app; then status says when to resume");
     core_app(k)->views[A].opinions[state_member_slot(&k->state, NODE_A)].obstacle = OBSTACLE_LACKS;
-    assert_says(judge(k)->way_out, "do not give it up: site-a has an older copy");
+    assert_says(judge(k)->way_out, "do not give site-b up: site-a has an older copy");
     core_app(k)->views[B].rival = core_app(k)->views[B].stands_in = false;
     core_app(k)->lease.state = LEASE_EXPIRED;
-    assert_says(judge(k)->way_out, "Do not pause before");
+    assert_says(judge(k)->way_out, "Do not pause yet");
 }
 
 TEST_ON(a_node_without_a_leader_gives_no_advice_about_a_move_that_may_be_over, struct core *k)
@@ -523,7 +524,7 @@ TEST_ON(a_new_primary_that_gets_no_lease_is_named_too, struct core *k)
     promote_b_and_lose_its_lease(k);
     assert_accepted(core_failed(k, STEP_CANARY, B), k);
     core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].obstacle = OBSTACLE_LACKS;
-    assert_says(judge(k)->summary, "it lacks writes that were acknowledged");
+    assert_says(judge(k)->summary, "its server lacks writes that were acknowledged");
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_says(judge(k)->way_out, "start coordd");
 }
@@ -555,7 +556,7 @@ TEST_ON(a_move_that_the_recovered_log_ends_with_hides_no_other_primary, struct c
     assert_accepted(core_promote(k, B), k);
     k->state.generation_index = k->state.applied_index;
     assert_accepted(core_opinion(k, NODE_C, A, OPINION_UP, ROLE_PRIMARY, 0), k);
-    assert_says(judge(k)->summary, "site-a is no standby, so a move may be forgotten");
+    assert_says(judge(k)->summary, "site-a is no standby, so the recovered log may lack a move");
 }
 
 TEST_ON(a_silent_guard_may_mean_that_the_wrong_node_lists_the_service, struct core *k)

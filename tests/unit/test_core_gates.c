@@ -135,7 +135,7 @@ TEST_ON(a_server_that_could_not_take_over_is_no_target, struct core *k)
     assert_no(k, GATE_ABLE,
               "start PostgreSQL with lease_guard in shared_preload_libraries at site-b: lease_guard does not answer");
     opine_obstacle(k, OBSTACLE_DATABASE);
-    assert_true(core_event_says(k, EVENT_ALARM, "make a new copy of the primary at site-b"));
+    assert_true(core_event_says(k, EVENT_ALARM, "copy that database over the server at site-b"));
 }
 
 TEST_ON(a_refusal_says_the_whole_obstacle_also_with_the_longest_names, struct core *k)

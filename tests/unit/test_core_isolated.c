@@ -60,7 +60,7 @@ TEST_ON(a_teardown_on_another_host_does_not_say_that_nothing_is_left, struct cor
     assert_accepted(core_executor(k, B, 15) && run(k, "drill-teardown", B), k);
     finish(k);
     assert_int_equal(drill(k)->phase, DRILL_FAILED);
-    assert_true(core_event_says(k, EVENT_ALARM, "and the teardown ran on another: coord-clone drop"));
+    assert_true(core_event_says(k, EVENT_ALARM, "another host than the clone: run coord-clone drop"));
 }
 
 TEST_ON(a_failed_test_is_torn_down_and_what_is_left_is_told, struct core *k)

@@ -43,9 +43,9 @@ TEST_ON(an_older_copy_does_not_lead, struct core *k)
     assert_accepted(core_renew(k, true), k);
     k->holding.lsn = 0x8fff;
     assert_refused(renew_as(k, SECOND), k);
-    core_expect_reason(k, "it lacks writes that were acknowledged");
+    core_expect_reason(k, "its server lacks writes that were acknowledged");
     assert_refused(ask_as(k, SECOND), k);
-    core_expect_reason(k, "it lacks writes that were acknowledged");
+    core_expect_reason(k, "its server lacks writes that were acknowledged");
     k->holding.lsn = 0x9000; /* the same server, restarted */
     assert_accepted(ask_as(k, SECOND), k);
 }
@@ -66,7 +66,7 @@ TEST_ON(a_server_that_left_recovery_by_itself_does_not_lead, struct core *k)
     k->holding.timeline = 2;
     k->holding.lsn = UINT64_MAX;
     assert_refused(ask_as(k, SECOND), k);
-    core_expect_reason(k, "it lacks writes that were acknowledged");
+    core_expect_reason(k, "its server lacks writes that were acknowledged");
 }
 
 TEST_ON(a_promoted_server_begins_a_new_timeline, struct core *k)
@@ -109,7 +109,7 @@ TEST_ON(an_older_copy_in_the_place_of_the_chosen_standby_does_not_lead, struct c
     k->holding =
         (struct holding){ .system = 7, .timeline = 1, .in_recovery = true, .lsn = 0x9000 - CORE_TORN_BYTES - 1 };
     assert_refused(renew_as(k, SECOND), k);
-    core_expect_reason(k, "it lacks writes that were acknowledged");
+    core_expect_reason(k, "its server lacks writes that were acknowledged");
     k->holding.timeline = 2; /* `pg_ctl promote`, by a person */
     k->holding.in_recovery = false;
     assert_refused(renew_as(k, SECOND), k);
@@ -226,7 +226,7 @@ TEST_ON(an_older_copy_that_is_put_back_in_a_pause_takes_the_mark_back, struct co
     assert_accepted(ask_as(k, SECOND), k);
     assert_int_equal(core_app(k)->mark.lsn, 0x800);
     assert_true(
-        core_event_says(k, EVENT_ALARM, "lacks writes that were acknowledged: if that was meant, every other site"));
+        core_event_says(k, EVENT_ALARM, "lacks writes that were acknowledged: if you intended this, every other site"));
     k->holding = (struct holding){ .system = 8, .timeline = 1, .in_recovery = true, .lsn = 0x10 };
     assert_accepted(ask_as(k, 0xc3), k);
     assert_accepted(core_set(k, SERVICE_RESUME), k);
