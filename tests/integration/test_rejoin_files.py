@@ -97,6 +97,14 @@ class FilesTest(Pair):
         self.assertIn("lease_guard.break_glass is in", done.stdout)
         self.assertEqual(self.old.sql("SELECT count(*) FROM orders WHERE id > 2000"), [(2,)])
 
+    def test_glass_that_is_broken_just_before_the_rewind_keeps_the_directory_in_its_place(self):
+        self.part()
+        done = self.rejoin(pg_rewind=f'{BIN}/pg_rewind "$@" && touch {self.old.data}/lease_guard.break_glass')
+        self.assertIn("lease_guard.break_glass is in", done.stdout)
+        os.remove(f"{self.old.data}/lease_guard.break_glass")
+        self.old.start()
+        self.assertEqual(self.old.sql("SELECT count(*) FROM orders WHERE id IN (2001, 2002)"), [(2,)])
+
     def test_pg_rewind_may_be_idle_for_longer_than_a_client(self):
         self.part()
         self.new.sql("ALTER SYSTEM SET idle_session_timeout = '1h'")

@@ -4,7 +4,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from test_lease_guard_support import ACCOUNT, run_as_account, wait_until
+from test_lease_guard_support import ACCOUNT, BIN, run_as_account, wait_until
 from test_rejoin import Pair
 
 
@@ -22,6 +22,20 @@ class StandbysTest(Pair):
             self.assertIn(log.read().count("0), pg_last_wal_replay_lsn()"), range(1, 12), "it was asked until it stood still, and no longer")
         self.assert_whole()
         self.assert_saved()
+
+    def test_a_standby_with_broken_glass_is_neither_repointed_nor_stopped(self):
+        third = self.server(copy_of=self.old)
+        self.part(also=lambda: wait_until(lambda: third.sql("SELECT count(*) FROM orders WHERE id > 2000")[0][0] == 2, "the third server has them"))
+        self.old, pid = third, third.postmaster_pid()
+        glass, settings = Path(third.data, "lease_guard.break_glass"), Path(third.data, "postgresql.auto.conf")
+        before = settings.read_bytes()
+        glass.touch()
+        self.assertIn("lease_guard.break_glass is in", self.rejoin().stdout)
+        self.assertEqual(settings.read_bytes(), before)
+        glass.unlink()
+        done = self.rejoin(psql=f'[[ $* != *pg_control_checkpoint* ]] || touch {glass}; exec {BIN}/psql "$@"')
+        self.assertIn("lease_guard.break_glass is in", done.stdout)
+        self.assertEqual(third.postmaster_pid(), pid)
 
     def test_a_standby_that_follows_through_a_slow_archive_is_not_stopped(self):
         third = self.server(copy_of=self.old)
