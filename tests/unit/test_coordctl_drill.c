@@ -84,6 +84,24 @@ TEST(a_report_does_not_take_what_is_forgotten_for_what_never_happened)
     assert_says(out, "The cluster no longer has all operations");
 }
 
+static int start_at_a_terminal(const char *typed)
+{
+    return program_run(
+        "script", typed,
+        (const char *const[]){ "-qec", COORDCTL " drill start --mode simulated-loss --no-wait", "/dev/null", NULL });
+}
+
+TEST(a_simulated_loss_starts_only_when_the_name_of_the_service_is_typed)
+{
+    api_fixture_begin(FIXTURE_STUCK);
+    assert_int_equal(start_at_a_terminal("yes\n"), 1);
+    assert_says(out, "you did not type the service's name");
+    assert_int_equal(run("drill", "status"), 1);
+    assert_says(err, "no drill of app yet");
+    assert_int_equal(start_at_a_terminal("app\n"), 0);
+    assert_int_equal(run("drill", "status"), 0);
+}
+
 TEST(the_report_of_a_drill_outlives_the_start_of_the_next)
 {
     char first[24];
