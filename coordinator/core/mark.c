@@ -26,6 +26,11 @@ bool mark_branched(const struct mark *mark, uint32_t timeline)
     return mark->lsn != 0 && timeline > mark->timeline;
 }
 
+bool mark_has_left(const struct mark *mark, uint32_t timeline)
+{
+    return timeline != 0 && timeline < (mark->lsn != 0 ? mark->timeline : mark->newest_timeline);
+}
+
 static uint32_t greater(uint32_t a, uint32_t b)
 {
     return a > b ? a : b;

@@ -33,6 +33,8 @@ struct mark {
 enum obstacle mark_objection(const struct mark *mark, const struct holding *has, instance_id instance);
 /* A standby on this timeline has left the primary's history: somebody promoted it by hand, or it follows a primary that was given up. */
 bool mark_branched(const struct mark *mark, uint32_t timeline);
+/* The primary has left this timeline, or is about to. False for 0. */
+bool mark_has_left(const struct mark *mark, uint32_t timeline);
 /* This server is the primary: moves the mark to what it holds. */
 void mark_follow(struct mark *mark, const struct holding *has, instance_id instance);
 /* Notes that some server of the service is on this timeline. */

@@ -74,16 +74,19 @@ static void take_late_canary(struct sight *s, int64_t seen_ms, int64_t wall_ms)
 }
 
 /* Keepalives also come from a standby that gets no WAL itself, and from an old primary that is closed. So only new WAL counts if the last move has left this
- * standby behind, or if this node cannot measure the lag by its canaries and the standby lacks what the last renewal told of. */
+ * standby behind, if it streams an earlier timeline, or if this node cannot measure the lag by its canaries and the standby lacks what the last renewal told of.
+ * Where the first two both hold, even new WAL may be the old primary's. */
 static bool still_receives(struct sight *s, const struct service *svc, const struct postgres_view *view,
                            int64_t begun_us)
 {
     bool lag_is_known = s->shared->primary_read || (svc->mark.lsn != 0 && view->received_lsn >= svc->mark.lsn);
+    bool left_behind = svc->views[s->site].left_behind, earlier = mark_has_left(&svc->mark, view->received_timeline);
 
     if (s->received_lsn != 0 && view->received_lsn != s->received_lsn)
         s->received_us = begun_us;
-    if ((lag_is_known && !svc->views[s->site].left_behind) || s->shared->primary == SITE_NONE ||
-        view->received_lsn == 0)
+    if (left_behind && earlier)
+        return false;
+    if ((lag_is_known && !left_behind && !earlier) || s->shared->primary == SITE_NONE || view->received_lsn == 0)
         return view->receiver_streaming;
     return view->receiver_streaming && s->received_us != 0 && begun_us - s->received_us < NO_WAL_US;
 }

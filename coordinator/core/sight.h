@@ -25,11 +25,12 @@ struct postgres_setup {
 struct postgres_view {
     /* Of a read that was PROBE_OK: */
     bool in_recovery;
-    uint64_t current_lsn;  /* a primary's; else 0 */
-    uint64_t held_lsn;     /* where the writes end at a primary that has had no lease since its start; else 0 */
-    uint64_t received_lsn; /* a standby's; 0: none */
-    uint64_t replayed_lsn; /* 0: none, or the replay is delayed on purpose */
-    uint64_t streamed_lsn; /* the end of a record that came by the stream, not from an archive; 0: not known */
+    uint64_t current_lsn;       /* a primary's; else 0 */
+    uint64_t held_lsn;          /* where the writes end at a primary that has had no lease since its start; else 0 */
+    uint64_t received_lsn;      /* a standby's; 0: none */
+    uint64_t replayed_lsn;      /* 0: none, or the replay is delayed on purpose */
+    uint64_t streamed_lsn;      /* the end of a record that came by the stream, not from an archive; 0: not known */
+    uint32_t received_timeline; /* of the WAL that its receiver asks for; 0: none runs */
     bool receiver_streaming;
     bool misses_standby;           /* commits wait for synchronous_standby_names, and none of those is connected */
     int64_t canary_own_written_ms; /* when this node wrote its row, by its own wall clock: gives the lag. 0: no row */

@@ -30,7 +30,8 @@
     "  AND current_setting('synchronous_commit') NOT IN ('off', 'local')"                                              \
     "  THEN NOT EXISTS (SELECT FROM pg_stat_get_wal_senders() WHERE sync_priority IS DISTINCT FROM 0) END,"            \
     " (SELECT n FROM pg_wal_lsn_diff(pg_last_wal_receive_lsn(), '0/0') n"                                              \
-    "  WHERE mod(n, current_setting('wal_block_size')::int) <> 0), current_setting('lease_guard.held', true),"
+    "  WHERE mod(n, current_setting('wal_block_size')::int) <> 0), current_setting('lease_guard.held', true),"         \
+    " (SELECT received_tli FROM pg_stat_wal_receiver),"
 
 /* The last canary is the newest row, not the one of the highest epoch: a cluster that was given up may have left rows behind.
  * A node whose clock was far ahead has left a row too, which must not hide those that were written since. */
@@ -64,6 +65,7 @@ enum column {
     STANDBY_MISSED,
     STREAMED,
     HELD,
+    RECEIVED_TIMELINE,
     OWN_CANARY,
     CANARY_EPOCH,
     COLUMN_COUNT
@@ -90,6 +92,7 @@ bool postgres_answer_read(const struct pg_result *row, struct postgres_view *vie
     view->current_lsn = number(row, CURRENT);
     view->held_lsn = number(row, HELD);
     view->received_lsn = number(row, RECEIVED);
+    view->received_timeline = (uint32_t)number(row, RECEIVED_TIMELINE);
     view->receiver_streaming = strcmp(cell(row, STATUS), "streaming") == 0;
     view->replayed_lsn = number(row, REPLAYED);
     view->streamed_lsn = number(row, STREAMED);

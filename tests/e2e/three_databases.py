@@ -1,6 +1,7 @@
 """An older copy is restored at the primary, and one of two standbys keeps the history from before (docs/decisions/0071)."""
 from __future__ import annotations
 
+import re
 import shutil
 
 from lab.postgres import BIN, USER
@@ -89,3 +90,20 @@ def a_sync_service_is_told_that_nobody_would_make_its_standbys_follow(stage: Sta
     edit(stage.lab.services_file, "    mode: auto\n", "    mode: auto\n    replication: sync\n")
     witness.ctl_text("apply", "-f", str(stage.lab.services_file))
     stage.lab.until(lambda: "make the server at site-d follow: give it `rejoin:`" in str(witness.status()), 30, "a warning")
+
+
+@scenario(suite="on-call", **THREE)
+def a_third_standby_that_comes_back_to_the_closed_old_primary_is_led_to_the_new_one(stage: Stage) -> None:
+    """Nobody rejoins the old primary, so it goes on sending what it has, and keepalives."""
+    lab, node, old, third = stage.lab, stage.lab.node("site-c"), stage.lab.node("site-a"), stage.lab.server("site-d")
+    old.kill()
+    old.config_file.write_text(re.sub(r"(?m)^ *rejoin: .*\n", "", old.config_file.read_text(encoding="utf-8")), encoding="utf-8")
+    old.start()
+    lab.await_ready()
+    third.stop()
+    lab.until(lambda: [site["site"] for site in node.service()["sites"] if site.get("ready")] == ["site-b"], 60, "site-d missed")
+    lab.sql_writer("site-a").await_acks(20)
+    node.ctl_text("promote", "site-b", "--force", "gap", "--reason", "a test", "--confirm", "app", timeout_s=90)
+    third.start()
+    lab.until(lambda: lab.server("site-b").execute("SELECT state FROM pg_stat_replication") == [("streaming",)], 60, "site-d streaming from site-b")
+    stage.expect(not lab.server("site-a").in_recovery(), "the old primary still runs, closed")

@@ -62,6 +62,7 @@ TEST(a_standby_streams_only_once_it_has_received_something)
     fresh = probe_of(POSTGRES_FRESH, standby.tcp_conninfo);
     (void)pg_server_sql(&server, "CREATE TABLE streamed ()");
     assert_true(look(fresh, PATIENCE_MS).view.receiver_streaming);
+    assert_int_equal(look(fresh, PATIENCE_MS).view.received_timeline, 1);
     pg_server_signal_wait(&standby, SIGINT);
     (void)snprintf(segment, sizeof segment, "%s/pg_wal/%s", server.data_dir,
                    pg_server_sql(&server, "SELECT pg_walfile_name(pg_switch_wal())"));
@@ -104,7 +105,7 @@ TEST(a_role_that_may_not_see_the_libraries_still_reads_the_rest)
 
 TEST(a_list_of_libraries_that_does_not_fit_counts_as_unknown)
 {
-    struct pg_result row = { .row_count = 1, .column_count = 17 };
+    struct pg_result row = { .row_count = 1, .column_count = 18 };
     struct postgres_view view = { .in_recovery = false };
     char list[sizeof view.setup.libraries + 1] = "";
 

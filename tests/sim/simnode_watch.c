@@ -160,6 +160,7 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
                                 .received_lsn = s->in_recovery ? s->wal.lsn : 0,
                                 .replayed_lsn = s->in_recovery ? s->wal.lsn : 0,
                                 .streamed_lsn = s->in_recovery ? s->wal.lsn : 0,
+                                .received_timeline = s->in_recovery ? s->wal.timeline : 0,
                                 .receiver_streaming = s->in_recovery && s->streamed_us != INT64_MIN &&
                                                       server_now_us(s) - s->streamed_us < STREAMING_US,
                                 .canary_own_written_ms = s->wal.canary_ms[reply.request.node],

@@ -176,7 +176,8 @@ static bool streams_at(struct sight *standby, const struct service *svc, int64_t
 {
     const struct look_begun begun = { .look = LOOK_READ_PERSISTENT, .begun_us = at_s * 1000000 };
     const struct probe_result read = {
-        .outcome = PROBE_OK, .view = { .in_recovery = true, .received_lsn = lsn, .receiver_streaming = true }
+        .outcome = PROBE_OK,
+        .view = { .in_recovery = true, .received_lsn = lsn, .received_timeline = 1, .receiver_streaming = true }
     };
 
     assert_true(sight_take(standby, svc, &begun, &read, 0));
@@ -204,6 +205,25 @@ TEST_ON(keepalives_alone_are_no_wal_while_the_lag_cannot_be_measured, struct cor
     core_app(k)->views[B].left_behind = true;
     assert_true(sight_take(&primary, svc, &read, &(struct probe_result){ .outcome = PROBE_OK }, 0));
     assert_false(streams_at(&standby, svc, 201, svc->mark.lsn)); /* the old primary, which is closed */
+}
+
+TEST_ON(a_stream_of_an_earlier_timeline_may_come_from_the_old_primary, struct core *k)
+{
+    struct service *svc = core_app(k);
+    struct sight_shared shared = { .primary = A, .primary_read = true };
+    struct sight standby;
+
+    sight_init(&standby, &shared, B);
+    svc->mark =
+        (struct mark){ .timeline = 1, .newest_timeline = 2, .lsn = 100 }; /* another site's promotion was given up */
+    assert_true(streams_at(&standby, svc, 1, 100));
+    svc->mark.timeline = 2;
+    assert_false(streams_at(&standby, svc, 2, 100));
+    assert_true(streams_at(&standby, svc, 3, 200)); /* it may be catching up */
+    svc->views[B].left_behind = true;
+    assert_false(streams_at(&standby, svc, 4, 300));
+    mark_promoted(&svc->mark, 1, 100); /* and the new primary has not reported yet */
+    assert_false(streams_at(&standby, svc, 5, 400));
 }
 
 static void write_for(struct core *k, unsigned eighths_of_the_lag)
