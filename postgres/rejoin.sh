@@ -822,6 +822,7 @@ treat_as_old_primary() {
     spare_broken_glass
     parted=1
     trap '[[ ! -d $data || -e $data/standby.signal || -e $data/lease_guard.break_glass ]] || touch "$data/standby.signal"' EXIT
+    rm -f "$data/recovery.signal" # alone it would make coordd take this for a person's restore
     rm "$data/standby.signal"
 }
 

@@ -12,9 +12,11 @@ bool directory_may_be_rewritten(const struct directory_signs *signs, bool runs, 
 {
     if (signs->glass_broken) /* perhaps since a rejoin that failed */
         return false;
-    if (signs->rejoining || scope == REJOIN_ORDERED)
+    if (scope == REJOIN_ORDERED)
         return true;
-    if (scope == REJOIN_UNFINISHED || signs->restores)
+    if (signs->restores) /* the folder of a rejoin may be left from long ago */
         return false;
+    if (signs->rejoining || scope == REJOIN_UNFINISHED)
+        return signs->rejoining;
     return signs->standby ? runs && scope == REJOIN_STUCK : runs || signs->broke_off || scope == REJOIN_ENDED;
 }

@@ -196,6 +196,7 @@ TEST(each_scope_names_its_own_directories)
     assert_int_equal(scopes((struct directory_signs){ .standby = true }, true), ordered | 1u << REJOIN_STUCK);
     assert_int_equal(scopes((struct directory_signs){ .standby = true, .broke_off = true }, false), ordered);
     assert_int_equal(scopes((struct directory_signs){ .restores = true }, true), ordered);
+    assert_int_equal(scopes((struct directory_signs){ .restores = true, .rejoining = true }, true), ordered);
     assert_int_equal(scopes((struct directory_signs){ .rejoining = true, .standby = true }, false), all);
     assert_int_equal(scopes((struct directory_signs){ .rejoining = true, .glass_broken = true }, true), 0);
 }
