@@ -141,6 +141,8 @@ struct node_service {                /* of one service, in this life of the proc
     bool glass_told;         /* that timeline is no news to the log */
     /* The same server as an old primary. */
     enum rejoin_phase rejoin;
+    /* A server that a move has left behind is pointed at the new primary even if it streams: that may be through the old one. */
+    enum { REPOINT_NONE, REPOINT_DUE, REPOINT_DONE } repoint;
     bool rejoin_ruled_out;   /* the last look found nothing to do, so no rejoin is left from before a restart */
     unsigned rejoins_failed; /* in a row */
     site_id rejoin_for;      /* the primary that the running rejoin, or the wait for the next one, is about */

@@ -37,7 +37,10 @@ static enum rejoin_scope scope_of(struct node *n, service_id service)
         own->stuck_from_us = 0;
     else if (own->stuck_from_us == 0)
         own->stuck_from_us = node_now_us(n) + LOOK_US;
-    if (scope != REJOIN_STUCK || n->state->services[service].views[node_site(n)].left_behind)
+    if (scope == REJOIN_OLD_PRIMARY && own->repoint == REPOINT_DUE)
+        return REJOIN_STUCK;
+    if (scope != REJOIN_STUCK || own->repoint == REPOINT_DUE ||
+        n->state->services[service].views[node_site(n)].left_behind)
         return scope;
     return own->stuck_from_us != 0 && node_now_us(n) >= own->stuck_from_us ? REJOIN_STUCK : REJOIN_OLD_PRIMARY;
 }
@@ -59,6 +62,7 @@ static void follow_move(struct node *n, service_id service)
         return;
     }
     own->rejoin_for = n->state->services[service].primary;
+    own->repoint = REPOINT_NONE;
     own->rejoin_us = 0;
     own->stuck_from_us = 0;
     own->rejoins_failed = own->rejoins_failed > 0; /* it is still stranded, but the pauses begin anew */
@@ -81,9 +85,13 @@ void node_rejoin_tick(struct node *n, service_id service)
         own->rejoins_failed = 0;
     if (receives(n, service))
         own->stuck_from_us = 0;
+    if (svc->views[node_site(n)].executor != n->config.self)
+        own->repoint = REPOINT_NONE;
+    else if (own->repoint == REPOINT_NONE && svc->views[node_site(n)].left_behind)
+        own->repoint = REPOINT_DUE;
     if (own->rejoin == REJOIN_NONE) {
         /* A server may stream although its rejoin has failed or was cut off by a restart. One more try removes what that one has left. */
-        bool looks_well = receives(n, service) && own->rejoins_failed == 0;
+        bool looks_well = receives(n, service) && own->rejoins_failed == 0 && own->repoint != REPOINT_DUE;
 
         if (objection(n, service) != NULL || (looks_well && own->rejoin_ruled_out) ||
             rejoin_announced(n->state, service, node_site(n),
@@ -137,6 +145,8 @@ void node_server_rejoined(struct node *n, service_id service, bool done)
     if (own->rejoin != REJOIN_RUNS)
         return;
     own->rejoin = REJOIN_NONE;
+    if (done || (own->rejoins_failed == DOUBLINGS_MAX && receives(n, service))) /* a person may have led it there */
+        own->repoint = REPOINT_DONE;
     own->rejoin_us = node_now_us(n) + (done ? LOOK_US : RETRY_US << own->rejoins_failed);
     own->rejoins_failed = done ? 0 : own->rejoins_failed < DOUBLINGS_MAX ? own->rejoins_failed + 1 : DOUBLINGS_MAX;
     holder_ask_now(&n->holder, service);

@@ -107,3 +107,15 @@ def a_third_standby_that_comes_back_to_the_closed_old_primary_is_led_to_the_new_
     third.start()
     lab.until(lambda: lab.server("site-b").execute("SELECT state FROM pg_stat_replication") == [("streaming",)], 60, "site-d streaming from site-b")
     stage.expect(not lab.server("site-a").in_recovery(), "the old primary still runs, closed")
+
+
+@scenario(suite="on-call", **THREE)
+def a_third_standby_that_has_missed_a_move_does_not_go_on_streaming_through_the_old_primary(stage: Stage) -> None:
+    lab, third = stage.lab, stage.lab.server("site-d")
+    third.execute("ALTER SYSTEM SET primary_slot_name = ''")  # the old primary drops the sites' slots
+    third.stop()
+    lab.until(lambda: [site["site"] for site in lab.node("site-c").service()["sites"] if site.get("ready")] == ["site-b"], 60, "site-d missed")
+    lab.node("site-c").ctl_text("switchover", "site-b", timeout_s=120)
+    third.start()
+    lab.until(lambda: lab.server("site-b").execute("SELECT state FROM pg_stat_replication") == [("streaming",)] * 2, 60, "both standbys streaming from site-b")
+    await_whole(stage, "site-d")
