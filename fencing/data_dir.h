@@ -47,8 +47,7 @@ struct data_dir_state {
     uint64_t attached_count;
     /* `rejoining` means that PATH.rejoining exists. It is also set with an error, since a rejoin moves the directory away. */
     struct directory_signs signs;
-    uint32_t
-        glass_timeline; /* on which a server would write under broken glass; 0: there is no such file, or it is a standby */
+    uint32_t glass_timeline; /* on which a server would write under broken glass; 0: it is whole, or a standby */
     int signs_errno; /* not 0: a file behind `signs` could not be looked at. The fence does not need them; a start and a rejoin do */
     bool boxed_in;                   /* no rejoin could make that directory; after every order */
     bool unsealed;                   /* of DATA_DIR_SEAL_EMPTY */
