@@ -88,7 +88,8 @@ def people_are_told_of_a_lost_standby_that_the_leader_cannot_give_up(stage: Stag
         await_message(stage, chat, "its standby site-b does not stream, and the leader does not reach its coordinator")
         lab.node("site-c").ctl_text("members", "transfer", "b1")
         await_message(stage, chat, "app is served from site-a")
-        stage.expect(not lab.node("site-c").service()["replication"]["in_sync"], "the outage was over only when writes no longer waited")
+        # Ask the leader, which has sent the message: a follower may apply that entry a moment later.
+        stage.expect(not lab.node("b1").service()["replication"]["in_sync"], "the outage was over only when writes no longer waited")
         stage.client.await_acks(30, lab.a.address)
     lab.server("site-b").start()
     stage.nothing_moved()
