@@ -390,6 +390,7 @@ TEST_ON(the_way_that_keeps_the_writes_of_a_sighted_primary_is_named_first, struc
     core_begin_failover(k);
     assert_accepted(core_sight(k, NODE_B, k->state.applied_index), k);
     plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(wait.way_out, "to keep the old primary's writes: coordctl abort ");
     assert_says(wait.way_out, "; to lose them, switch");
 }
 
