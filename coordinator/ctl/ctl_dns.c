@@ -313,6 +313,8 @@ static enum status find_checks(struct plan *p, const struct json_t *member, char
              "coordctl dns plan --address %s=HOST[:PORT],... as the Internet reaches each node's `checks`", node);
     if (address_split(address, CHECKS_PORT, host, port, err) != STATUS_OK)
         return error_wrap(err, "--address %s=", node);
+    if (!shape_is_host(host))
+        return error_set(err, STATUS_INVALID, "the address of node %s is neither an IP address nor a DNS name", node);
     if (given != NULL)
         return STATUS_OK;
     *port = CHECKS_PORT;
@@ -341,6 +343,8 @@ static enum status plan_checks(struct plan *p, const char *service, unsigned pla
                                         .node = ctl_word(member, "name"),
                                         .host = hosts[i],
                                         .number = i + 1 };
+        if (!shape_is_node(nodes[i].node)) /* a stolen node must not write commands into a script that a person runs */
+            return error_set(err, STATUS_FAILED, "the node lists a member with a name that no member can have");
         if (find_checks(p, member, hosts[i], &nodes[i].port, err) != STATUS_OK)
             return err->status;
         nodes[i].ip = address_parse(hosts[i], 0, &parsed);

@@ -1,4 +1,5 @@
 /* How long coordctl repeats a request. The node and the clock are the test's own, so no time passes. */
+#include "base/text.h"
 #include "ctl/ctl.h"
 #include "io/http_call.h"
 #include "tests/test.h"
@@ -207,6 +208,45 @@ TEST(a_second_try_that_is_refused_does_not_hide_the_first)
     second = "{\"status\": \"refused\", \"message\": \"nothing was applied\"}";
     assert_int_equal(run((struct ctl){ 0 }, apply), CTL_TIMED_OUT);
     assert_says(said, "1 of 2 were applied. A second try failed: nothing was applied");
+}
+
+/* The node lists so many members of that name, and gives one answer to all three questions. */
+static int plan_dns(unsigned count, const char *name, const char *host)
+{
+    static char answer[2000];
+
+    text_set(answer, sizeof answer,
+             "{\"yaml\": \"services:\\n"
+             "  - name: app\\n    profile: region\\n    mode: shadow\\n    primary: site-a\\n"
+             "    accept_vm_pause: true\\n    max_lag: 1MiB\\n    sites:\\n"
+             "      - { site: site-a, address: 192.0.2.1, postgres: { host: 192.0.2.1 } }\\n"
+             "      - { site: site-b, address: 192.0.2.2, postgres: { host: 192.0.2.2 } }\\n"
+             "    takeover:\\n"
+             "      - { step: dns, action: route53, with: { zone: Z2FDTNDATAQYW2, name: home.app.example.org } }\\n\","
+             "\"members\": [");
+    for (unsigned i = 0; i < count; i++)
+        text_add(answer, sizeof answer, "{\"name\": \"%s\", \"address\": \"%s:7400\"}%s", name, host,
+                 i + 1 < count ? "," : "]}");
+    operation = answer;
+    repeats = true;
+    return run((struct ctl){ 0 }, ctl_dns);
+}
+
+TEST(no_dns_plan_is_made_for_more_members_than_a_cluster_can_have)
+{
+    assert_int_equal(plan_dns(NODES_MAX, "a1", "192.0.2.9"), CTL_OK);
+    assert_int_equal(plan_dns(NODES_MAX + 1, "a1", "192.0.2.9"), CTL_FAILED);
+    assert_says(said, "more members than a cluster can have");
+    assert_null(strstr(said, "#!/bin/sh"));
+}
+
+/* A person runs the plan with the rights to change Route 53. */
+TEST(a_node_cannot_put_a_command_into_a_dns_plan)
+{
+    assert_int_equal(plan_dns(1, "$(id)", "192.0.2.9"), CTL_FAILED);
+    assert_says(said, "a name that no member can have");
+    assert_int_not_equal(plan_dns(1, "a1", "'$(id)'"), CTL_OK);
+    assert_says(said, "neither an IP address nor a DNS name");
 }
 
 TEST(a_watch_ends_when_its_reader_has_gone)
