@@ -214,9 +214,9 @@ static void way_out(const struct state *s, const struct member *m, bool leaves, 
         text_set(out, capacity, "coordctl members list; start the nodes that are not heard, or remove those first");
     else if ((no >> GATE_VOTERS & 1u) != 0)
         text_set(out, capacity, "first add another voter: coordctl members add");
-    else if (no != 0)
-        text_set(out, capacity, "coordctl members %s %s --force=%s --reason \"WHY\" --confirm %s", action, m->name,
-                 gates_words(no).text, m->name);
+    else if (no != 0) /* by its id: when this is pasted, the name may be its successor's */
+        text_set(out, capacity, "coordctl members %s %" PRIu64 " --force=%s --reason \"WHY\" --confirm %s", action,
+                 m->id, gates_words(no).text, m->name);
     else
         out[0] = '\0';
 }

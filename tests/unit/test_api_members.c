@@ -83,14 +83,14 @@ TEST(a_refusal_names_the_gate_and_the_exact_override)
 {
     assert_int_equal(call("POST", "/v1/members/a1/remove", NULL), 409);
     assert_says(answer_text("message"), "gate lease");
-    assert_says(answer_text("fix"), "coordctl members remove a1 --force=lease --reason \"WHY\" --confirm a1");
+    assert_says(answer_text("fix"), "coordctl members remove 1 --force=lease --reason \"WHY\" --confirm a1");
     assert_int_equal(call("POST", "/v1/members/a1/remove", "{\"force\":[\"lease\"]}"), 400);
     assert_int_equal(
         call("POST", "/v1/members/a1/remove", "{\"force\":[\"lease\"],\"reason\":\"x\",\"confirm\":\"b1\"}"), 400);
     assert_int_equal(
         call("POST", "/v1/members/a1/remove", "{\"force\":[\"quorum\"],\"reason\":\"x\",\"confirm\":\"a1\"}"), 400);
     assert_int_equal(
-        call("POST", "/v1/members/a1/remove", "{\"force\":[\"lease\"],\"reason\":\"x\",\"confirm\":\"a1\"}"), 200);
+        call("POST", "/v1/members/1/remove", "{\"force\":[\"lease\"],\"reason\":\"x\",\"confirm\":\"a1\"}"), 200);
     assert_null(member("a1"));
 }
 
