@@ -158,6 +158,8 @@ static void look_at(struct notifier *n, const struct service *svc, service_id se
     struct error err = ERROR_NONE;
     struct message message;
 
+    if (line->sending != NULL && !text_equal(line->news.to, to))
+        message_cancel(line->sending); /* if its receiver has only moved, it is sent from the new place */
     /* A new outage waits for no old pause, and nor does a receiver that apply has put in this place. */
     if (line->failures > 0 && (line->news.told.outage != next.outage || !text_equal(line->news.to, to))) {
         line->failures = 0;

@@ -174,6 +174,16 @@ TEST(a_receiver_does_not_inherit_the_failures_of_the_one_that_had_its_place)
     }
 }
 
+TEST(a_receiver_does_not_wait_for_the_one_that_had_its_place)
+{
+    add_lost_service("chat");
+    while (written_count == 0)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    text_set(applied.services[0].config.notify[0].receiver.to, NAME_MAX_BYTES, "pager");
+    await_record(1);
+    assert_string_equal(recorded.to, "pager");
+}
+
 /* The receiver may have taken a try without the question, and would drop another under the same id. */
 TEST(a_question_for_a_person_is_part_of_the_id)
 {
