@@ -303,28 +303,12 @@ static void submit_step(const struct api_call *c, operation_id id, enum command_
         api_refuse(c->x, STATUS_INVALID, "add --reason \"WHY\"", "a step that is skipped needs a reason");
         return;
     }
+    submission.command.step_skip.approves = text_equal(c->part[3], "approve");
     text_set(submission.command.step_skip.step, NAME_MAX_BYTES, "%s", in->step);
     text_set(submission.command.step_skip.reason, DETAIL_MAX_BYTES, "%s", in->reason);
     text_set(submission.message, sizeof submission.message, "step %s of operation %" PRIu64 " %s", in->step, id,
              kind == COMMAND_STEP_SKIP ? "is skipped" : "begins");
     api_submit(c, &submission);
-}
-
-/* Two people may have been asked. The second's approval must not repeat a step that has run since, and that may have had its effect. */
-static void approve_step(const struct api_call *c, const struct operation *op, const struct api_body *in)
-{
-    char way_out[200];
-
-    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++) {
-        if (!text_equal(run->name, in->step) || !run_held(run) || run_tries(run) == 0)
-            continue;
-        text_set(way_out, sizeof way_out,
-                 "see whether it had its effect; then coordctl retry %" PRIu64 " %s, or skip it", op->id, run->name);
-        api_refuse(c->x, STATUS_REFUSED, way_out, "step %s has been tried already: %s", run->name,
-                   phrase_say(run->detail).text);
-        return;
-    }
-    submit_step(c, op->id, COMMAND_STEP_BEGIN, in);
 }
 
 static void approve(const struct api_call *c, const struct operation *op)
@@ -335,7 +319,7 @@ static void approve(const struct api_call *c, const struct operation *op)
     if (!api_read_body(c, "", "reason confirm fenced step", &in))
         return;
     if (!in.fenced && in.step[0] != '\0')
-        approve_step(c, op, &in);
+        submit_step(c, op->id, COMMAND_STEP_BEGIN, &in);
     else if (!in.fenced)
         submit_operation(c, op->id, COMMAND_OPERATION_APPROVE, in.reason, "approved");
     else if (in.reason[0] == '\0' || strcmp(in.confirm, service) != 0)

@@ -215,6 +215,7 @@ struct command_step_word { /* skip, begin */
     operation_id operation;
     char step[NAME_MAX_BYTES]; /* its name */
     char reason[DETAIL_MAX_BYTES];
+    bool approves; /* of begin: it is no retry */
 };
 struct command_promote {
     operation_id operation;

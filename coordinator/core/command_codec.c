@@ -258,6 +258,7 @@ static void visit_step_word(struct codec *c, struct command *m)
     codec_u64(c, &m->step_skip.operation);
     visit_line(c, m->step_skip.step, sizeof(m->step_skip.step));
     visit_line(c, m->step_skip.reason, sizeof(m->step_skip.reason));
+    codec_bool(c, &m->step_skip.approves);
 }
 
 static void visit_promote(struct codec *c, struct command *m)

@@ -295,13 +295,30 @@ void fsm_step_skip(struct state *s, const struct command *c, struct outcome *o)
         fsm_settle(s, svc);
 }
 
+/* Two people may have been asked. The second's approval must not repeat a step that has run since, and that may have had its effect. */
+static bool approval_refused(const struct operation *op, const char *step, struct outcome *o)
+{
+    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++) {
+        if (!text_equal(run->name, step) || !run_held(run) || run_tries(run) == 0)
+            continue;
+        fsm_refuse(o,
+                   "step %s has been tried already: see whether it had its effect; then coordctl retry %" PRIu64
+                   " %s, or skip it. Last try: %s",
+                   step, op->id, step, phrase_say(run->detail).text);
+        return true;
+    }
+    return false;
+}
+
 void fsm_step_begin(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_step_word *in = &c->step_begin;
     struct service *svc = fsm_operation(s, in->operation, o);
     bool found = false;
 
-    for (unsigned i = 0; svc != NULL && i < svc->operation.run_count; i++) {
+    if (svc == NULL || (in->approves && approval_refused(&svc->operation, in->step, o)))
+        return;
+    for (unsigned i = 0; i < svc->operation.run_count; i++) {
         struct step_run *run = &svc->operation.runs[i];
 
         if (run->state != RUN_PENDING || !text_equal(run->name, in->step))
@@ -311,6 +328,6 @@ void fsm_step_begin(struct state *s, const struct command *c, struct outcome *o)
                   c->who, in->reason);
         found = true;
     }
-    if (svc != NULL && !found)
+    if (!found)
         fsm_refuse(o, "no run of step %s waits", in->step);
 }

@@ -318,3 +318,19 @@ TEST_ON(takeover_steps_that_were_removed_are_not_owed, struct core *k)
     assert_accepted(core_configure(k, &config), k);
     assert_false(core_app(k)->takeover_owed);
 }
+
+TEST_ON(a_late_approval_repeats_no_step, struct core *k)
+{
+    struct command_step_word approval = { .step = "dns", .approves = true };
+
+    core_app(k)->config.takeover[0].approve = core_app(k)->config.takeover[0].once = true;
+    core_ready_to_follow(k);
+    approval.operation = core_operation(k)->id;
+    core_command(k, COMMAND_STEP_BEGIN)->step_begin = approval;
+    assert_accepted(core_apply(k), k);
+    fail_times(k, STEP_DNS, 1);
+    core_command(k, COMMAND_STEP_BEGIN)->step_begin = approval;
+    assert_refused(core_apply(k), k);
+    core_expect_reason(k, "has been tried already");
+    assert_accepted(core_begin(k, "dns"), k);
+}
