@@ -131,6 +131,8 @@ bool shape_is_url(const char *text)
         host = text + 8;
     else
         return false;
+    if (strstr(host, "${") != NULL) /* left over from a template: coord expands nothing */
+        return false;
     for (const char *p = host; *p != '\0'; p++)
         if ((unsigned char)*p <= 0x20 || (unsigned char)*p == 0x7f)
             return false;
@@ -165,7 +167,7 @@ const struct shape shape_node_address = {
 const struct shape shape_ip = { shape_is_ip, "a numeric IP address (IPv6: short and in small letters)" };
 const struct shape shape_host = { shape_is_host, "an IP address or a DNS name" };
 const struct shape shape_domain = { shape_is_domain, "a DNS name" };
-const struct shape shape_url = { shape_is_url, "a URL (http://host:port/path) without a password" };
+const struct shape shape_url = { shape_is_url, "a URL (http://host:port/path) without a password or a ${VARIABLE}" };
 const struct shape shape_secret = { shape_is_secret,
                                     "a reference to a secret (file:/path, env:NAME or aws:), never the secret itself" };
 const struct shape shape_variable = { is_variable, "NAME=value" };

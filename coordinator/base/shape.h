@@ -17,8 +17,8 @@ bool shape_is_loopback(const char *text);     /* such an address, in 127.0.0.0/8
 bool shape_is_ip(const char *text);           /* numeric, without port */
 bool shape_is_host(const char *text);         /* an IP address or a DNS name */
 bool shape_is_domain(const char *text);       /* a DNS name, final dot allowed */
-bool shape_is_url(const char *text);          /* http:// or https:// with a host, and no user or password */
-bool shape_is_secret(const char *text);       /* file:/absolute/path, env:NAME, aws: or aws:PROFILE */
+bool shape_is_url(const char *text);    /* http:// or https:// with a host, and no user, password or ${VARIABLE} */
+bool shape_is_secret(const char *text); /* file:/absolute/path, env:NAME, aws: or aws:PROFILE */
 
 /* A shape for a row of a table (base/field.h), with the words for "expected ..." in a message. */
 struct shape {

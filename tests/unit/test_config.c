@@ -296,7 +296,7 @@ TEST(names_paths_urls_and_secrets_have_a_shape)
     assert_false(shape_is_url("ftp://x/"));
     assert_true(shape_is_url("http://x/a@b") && !shape_is_url("https://user:secret@x/"));
     assert_false(shape_is_url("http:///x"));
-    assert_false(shape_is_url("http://a b/"));
+    assert_false(shape_is_url("http://a b/") || shape_is_url("http://${HOST}/") || shape_is_url("http://x/${PATH}"));
     assert_true(shape_is_secret("file:/etc/key"));
     assert_true(shape_is_secret("env:KEY"));
     assert_false(shape_is_secret("hunter2"));
