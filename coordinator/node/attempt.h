@@ -38,6 +38,7 @@ struct attempt {
     uint8_t instance_count;            /* fence: every server life that may have been opened in old_epoch */
     instance_id instances[INSTANCES_MAX];
     enum drill_part part;      /* of the runbook that it belongs to */
+    bool stands_down;          /* that runbook is `on_leave` or `on_abort` */
     bool stops;                /* fence: the server is stopped, by SIGKILL if it hangs */
     bool unattended;           /* the way out of a scheduled drill, which nobody watches */
     bool in_order;             /* fence: a switchover, whose old primary follows without a rewind */

@@ -130,11 +130,12 @@ static void show_output(struct attempt *a, const struct step_run *run, int64_t n
     a->runner->ops.submit(a->runner->ops.ctx, &c, on_shown, NULL);
 }
 
-/* The attempt must not go on for want of a leader. A step of a runbook may: it can be a restore that takes hours. */
+/* The attempt must not go on for want of a leader. A step of a runbook may: it can be a restore that takes hours. But `on_leave` and `on_abort` would stop the
+ * application after the service has come back. */
 static bool needs_leader(const struct attempt *a)
 {
     if (a->step == STEP_TAKEOVER)
-        return a->runner->given_up && a->takeover < TAKEOVER_MAX;
+        return a->runner->given_up && (a->takeover < TAKEOVER_MAX || a->stands_down);
     return a->runner->cut_off && a->step == STEP_SWITCH_OFF;
 }
 
@@ -214,6 +215,7 @@ static void fill(struct attempt *a, const struct state *s, const struct service 
     a->config = svc->config;
     (void)text_copy(a->primary_name, sizeof a->primary_name, state_site_name(s, svc->primary));
     a->part = drill_part_of(svc->operation.runbook);
+    a->stands_down = stand_down_is(&svc->config, svc->operation.runbook);
     (void)text_copy(a->argument, sizeof a->argument, svc->operation.argument);
     if (svc->lease.epoch == a->old_epoch) {
         a->machine = svc->lease.enforcement.machine;

@@ -29,7 +29,7 @@ struct runner {
     bool halted;
     /* Set by the owner while it knows no leader for longer than an election takes. A fence agent is then stopped: the move may have been aborted. */
     bool cut_off;
-    /* Likewise after PLAN_SILENT_TAKEOVER_MS. The steps of the takeover are then stopped too: the service may have moved on, and they would pull clients back. */
+    /* Likewise after PLAN_SILENT_TAKEOVER_MS. The steps of the takeover and those that undo it are then stopped too: the service may have moved on meanwhile. */
     bool given_up;
     bool was_away;        /* node_was_away(): no attempt begins */
     uint32_t deadline_ms; /* of each attempt; 0: the plan's. For tests */

@@ -557,6 +557,23 @@ TEST(a_node_that_is_given_up_stops_its_takeover_but_no_runbook)
     assert_false(w->begun[1]->cancelled);
 }
 
+TEST(a_node_that_is_given_up_stops_on_leave_too)
+{
+    struct service *svc = &w->state.services[0];
+
+    add_run(0, STEP_TAKEOVER, 1, SELF, RUN_ASSIGNED);
+    text_set(svc->config.on_leave, sizeof svc->config.on_leave, "leave");
+    text_set(svc->operation.runbook, sizeof svc->operation.runbook, "leave");
+    w->runner.deadline_ms = 60000;
+    follow();
+    w->begun[0]->takeover = TAKEOVER_MAX;
+    follow();
+    assert_int_equal(w->cancel_count, 0);
+    w->runner.given_up = true;
+    follow();
+    assert_int_equal(w->cancel_count, 1);
+}
+
 TEST(a_node_that_is_cut_off_stops_its_fence_agent_and_nothing_else)
 {
     add_run(0, STEP_SWITCH_OFF, 1, SELF, RUN_ASSIGNED);
