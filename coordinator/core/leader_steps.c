@@ -57,7 +57,8 @@ static bool can_go_on(const struct state *s, const struct operation *op, const s
     const struct phrase left_out = plan_run_left_out(s, op, run);
 
     return phrase_given(&left_out) ||
-           (plan_run_due(&s->services[op->service], op, run, now_ms) && state_heard(s, plan_run_node(s, op, run)));
+           (plan_run_due(&s->services[op->service], op, run, now_ms) && state_heard(s, plan_run_node(s, op, run)) &&
+            !plan_sever_lacks_server(s, op, run));
 }
 
 bool leader_steps_next(const struct leader *l, const struct state *s, service_id service, int64_t now_ms,

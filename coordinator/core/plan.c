@@ -488,11 +488,17 @@ static node_id switches_off(const struct state *s, const struct operation *op)
     return plan_machine_serves_others(s, svc) || !can_take_over(s, op) ? 0 : node;
 }
 
+bool plan_sever_lacks_server(const struct state *s, const struct operation *op, const struct step_run *run)
+{
+    return run->step == STEP_SEVER &&
+           service_own_opinion(s, &s->services[op->service], run->site)->obstacle == OBSTACLE_NO_SOCKET;
+}
+
 /* No candidate is known until the standbys are severed. That may have begun since the switch-off was assigned. */
 static bool is_severing(const struct state *s, const struct operation *op)
 {
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
-        if (run->step == STEP_SEVER && !run_ended(run) && run->attempt <= 1 &&
+        if (run->step == STEP_SEVER && !run_ended(run) && run->attempt <= 1 && !plan_sever_lacks_server(s, op, run) &&
             heard_at(s, &s->services[op->service], run->site) != 0)
             return true;
     return false;

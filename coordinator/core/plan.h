@@ -79,6 +79,8 @@ bool plan_run_due(const struct service *svc, const struct operation *op, const s
 /* The node that must run the step; 0: none can. Usually the executor of the run's site. A fence goes to the lease's holder, because only that node opened the
  * servers that must be proven stopped or closed. */
 node_id plan_run_node(const struct state *s, const struct operation *op, const struct step_run *run);
+/* The run is a sever, and its node has no server: it only stands in. It gets no attempt, which would keep the node beside the server out, also after an abort. */
+bool plan_sever_lacks_server(const struct state *s, const struct operation *op, const struct step_run *run);
 
 /* Why a run whose turn has come is skipped, even if it pauses or waits for a person; empty if it is not. */
 struct phrase plan_run_left_out(const struct state *s, const struct operation *op, const struct step_run *run);

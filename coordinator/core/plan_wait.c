@@ -145,7 +145,8 @@ static bool has_lost_its_partner(const struct service *svc, const struct operati
 static bool is_severing(const struct state *s, const struct operation *op)
 {
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
-        if (run->step == STEP_SEVER && !run_ended(run) && !service_site_lost(s, &s->services[op->service], run->site))
+        if (run->step == STEP_SEVER && !run_ended(run) && !plan_sever_lacks_server(s, op, run) &&
+            !service_site_lost(s, &s->services[op->service], run->site))
             return true;
     return false;
 }

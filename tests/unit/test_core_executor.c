@@ -1,4 +1,5 @@
 /* Which node of a site the leader names as its executor. */
+#include "core/plan.h"
 #include "core_leader_fixture.h"
 
 AROUND_EACH_TEST(leader_setup, core_teardown);
@@ -161,6 +162,26 @@ TEST_ON(a_node_that_stood_in_ends_its_promises_before_the_one_beside_the_server_
     assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
     core_app(k)->lease.promises_ended_index = k->state.applied_index;
     assert_named(k, NODE_B);
+}
+
+/* Its attempt would bind the site to it, and an abort would wait for it to reconnect. */
+TEST_ON(a_node_that_stands_in_is_not_asked_to_sever, struct core *k)
+{
+    struct plan_wait wait;
+
+    core_begin_failover(k);
+    k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_named(k, 15);
+    report(k, 15, OBSTACLE_NO_SOCKET);
+    assert_false(leader_proposes(k, COMMAND_STEP_ASSIGN));
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(phrase_say(wait.what).text, "start coordd at b1");
+    assert_null(strstr(wait.way_out, "replay"));
+    assert_accepted(core_heard(k, NODE_B, true), k);
+    assert_named(k, NODE_B);
+    assert_true(leader_proposes(k, COMMAND_STEP_ASSIGN));
+    assert_int_equal(next.step_assign.node, NODE_B);
 }
 
 TEST_ON(only_the_executor_raises_an_alarm_about_the_sites_server, struct core *k)

@@ -412,13 +412,16 @@ TEST_ON(the_order_is_given_if_the_lease_has_ended_since_the_assignment, struct c
     assert_non_null(plan_switch_off_objection(&k->state, core_operation(k), true));
 }
 
-TEST_ON(a_silent_third_site_is_not_being_severed, struct core *k)
+TEST_ON(a_third_site_that_is_silent_or_has_only_a_stand_in_is_not_being_severed, struct core *k)
 {
     core_add_c(k);
     (void)begin_with_a_machine_to_switch_off(k);
     core_operation(k)->runs[core_run(k, STEP_SEVER, B)].position =
         (struct position){ true, 1, 1, 1, 0, true, UINT32_MAX };
     assert_null(plan_switch_off_objection(&k->state, core_operation(k), true)); /* site-c may have more */
+    core_app(k)->views[C].opinions[state_member_slot(&k->state, NODE_C)].obstacle = OBSTACLE_NO_SOCKET;
+    assert_non_null(plan_switch_off_objection(&k->state, core_operation(k), true));
+    core_app(k)->views[C].opinions[state_member_slot(&k->state, NODE_C)].obstacle = OBSTACLE_NONE;
     assert_accepted(core_heard(k, NODE_C, false), k);
     assert_non_null(plan_switch_off_objection(&k->state, core_operation(k), true));
 }
