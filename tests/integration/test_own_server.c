@@ -268,6 +268,52 @@ TEST(a_start_that_was_decided_before_a_freeze_is_decided_anew)
     starter_close(slow, on_closed, NULL);
 }
 
+static void on_rejoined(void *ended, bool done)
+{
+    (void)done;
+    set_flag(ended);
+}
+
+/* Like pg_ctl, this coord-rejoin gives its server a session of its own. */
+TEST(a_rejoin_that_is_canceled_spares_the_standby_that_it_has_started)
+{
+    static const struct allowed_program start;
+    static const struct site_config primary = { .host = "127.0.0.2", .port = 1 };
+    static char supervisor[300];
+    bool ended = false;
+    struct resolver *resolver = resolver_create(&loop, "127.0.0.1", NULL);
+    struct rejoiner_config config = { .loop = &loop,
+                                      .resolver = resolver,
+                                      .child = { .supervise_path = supervisor },
+                                      .service = "app",
+                                      .site = "site-a",
+                                      .data_dir = data_dir,
+                                      .bin_dir = "",
+                                      .local = "",
+                                      .authority = "",
+                                      .stream = "host=127.0.0.2 user=u",
+                                      .start = &start,
+                                      .ctx = &ended,
+                                      .rejoined = on_rejoined };
+    struct rejoiner *r;
+
+    text_set(supervisor, sizeof supervisor, "%s.bin/coord-supervise", data_dir);
+    shell("mkdir %s.bin && ln -s %s %s", data_dir, SUPERVISE_PATH, supervisor);
+    file_with(".bin/coord-rejoin",
+              "#!/bin/sh\nsetsid sh -c 'echo $$ >$0.standby; exec sleep 60' $1 >/dev/null 2>&1 &\nexec sleep 60\n");
+    shell("chmod +x %s.bin/coord-rejoin", data_dir);
+    r = rejoiner_create(&config);
+    rejoiner_begin(r, &primary, "");
+    while (lines_in(".standby") == 0 && uv_run(&loop, UV_RUN_NOWAIT) != 0 && !ended)
+        (void)usleep(1000);
+    rejoiner_cancel(r);
+    loop_until(&loop, &ended);
+    rejoiner_close(r, on_closed, NULL);
+    resolver_close(resolver, on_closed, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    shell("pid=$(cat %s.standby) && [ -e /proc/$pid/cwd ] && kill $pid", data_dir); /* a zombie has no cwd */
+}
+
 /* No process stands in the directory, so there is none to kill. */
 TEST(shared_memory_that_keeps_the_server_from_starting_is_told)
 {

@@ -105,6 +105,28 @@ class FilesTest(Pair):
         self.old.start()
         self.assertEqual(self.old.sql("SELECT count(*) FROM orders WHERE id IN (2001, 2002)"), [(2,)])
 
+    def test_a_server_with_broken_glass_is_not_stopped_though_its_control_file_says_shut_down(self):
+        """So it does at the beginning of a start."""
+        self.part()
+        self.old.start()
+        pid = self.old.postmaster_pid()
+        run_as_account("touch", f"{self.old.data}/lease_guard.break_glass")
+        done = self.rejoin(pg_controldata=f'{BIN}/pg_controldata "$@" | sed "/^Database cluster state/s/:.*/: shut down/"')
+        self.assertIn("lease_guard.break_glass is in", done.stdout)
+        self.assertEqual(self.old.postmaster_pid(), pid)
+
+    def assert_glass_keeps_the_slots(self, *, lost, **scripts):
+        self.old.sql("SELECT pg_create_physical_replication_slot('site_a')")
+        self.part(lost=lost)
+        self.assertIn("lease_guard.break_glass is in", self.rejoin(**scripts).stdout)
+        self.assertEqual(os.listdir(f"{self.old.data}/pg_replslot"), ["site_a"])
+
+    def test_glass_that_is_broken_at_a_server_with_nothing_of_its_own_keeps_its_slots(self):
+        self.assert_glass_keeps_the_slots(lost=False, psql=f'[[ $* != *encode* ]] || touch {self.old.data}/lease_guard.break_glass; exec {BIN}/psql "$@"')
+
+    def test_glass_that_is_broken_at_a_server_that_needs_no_rewind_keeps_its_slots(self):
+        self.assert_glass_keeps_the_slots(lost=True, pg_rewind=f"touch {self.old.data}/lease_guard.break_glass; echo no rewind required")
+
     def test_pg_rewind_may_be_idle_for_longer_than_a_client(self):
         self.part()
         self.new.sql("ALTER SYSTEM SET idle_session_timeout = '1h'")

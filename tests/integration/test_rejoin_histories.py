@@ -39,9 +39,11 @@ class HistoriesTest(Pair):
         third.stop()
         run_as_account("cp", f"{self.new.data}/pg_wal/00000002.history", f"{third.data}/pg_wal")  # as its receiver does
         signal = f"{third.data}/standby.signal"
+        run_as_account("touch", f"{third.data}/recovery.signal")  # of a restore of long ago
         third.configure({"recovery_target_timeline": "current"})
         self.assertIn("remove recovery_target_timeline", self.rejoin().stdout)
         self.assertNotEqual(os.stat(signal).st_mtime, SEAL_TIME)
+        self.assertFalse(os.path.exists(f"{third.data}/recovery.signal"))
         third.configure({"recovery_target_timeline": "latest"})
         failing = '[ "$4" = --dry-run ] && [ ! -e "$2.lost" ] && exit 0; echo permission denied; exit 1'  # it has parted, and cannot be rewound
         self.assertIn("pg_rewind: permission denied", self.rejoin(pg_rewind=failing).stdout)
@@ -70,6 +72,12 @@ class HistoriesTest(Pair):
         self.part_from_a_third()
         self.assertRegex(self.rejoin(pg_rewind="echo no route to host; exit 1").stdout, "cannot tell why: no route to host")
         self.assertEqual(self.old.sql("SELECT count(*) FROM orders WHERE id > 2000"), [(2,)])
+
+    def test_a_standby_that_has_parted_keeps_its_standby_signal_under_broken_glass(self):
+        """Without the file its next start would be as a primary that no lease closes."""
+        self.part_from_a_third()
+        self.assertIn("lease_guard.break_glass is in", self.rejoin(pg_rewind=f"touch {self.old.data}/lease_guard.break_glass").stdout)
+        self.assertTrue(os.path.exists(f"{self.old.data}/standby.signal"))
 
     def test_a_directory_that_was_moved_aside_is_kept_if_the_next_primary_has_less(self):
         """The new primary is lost during the rewind, and a person forces a standby that was behind."""
