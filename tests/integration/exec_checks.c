@@ -133,6 +133,27 @@ void an_attempt_whose_failure_counts_gets_all_its_time(void **state)
     step->on_failure = ON_FAILURE_RETRY;
 }
 
+static struct exec *unsupervised;
+
+static void check_without_a_supervisor(struct exec *e, struct attempt *a)
+{
+    (void)e;
+    exec_check(unsupervised, a);
+}
+
+void the_check_of_run_blames_the_program_only_if_it_was_looked_at(void **state)
+{
+    (void)state;
+    allowed_here.programs[0] = (struct allowed_program){ .name = "folder", .word_count = 1, .run = { "/usr" } };
+    allowed_here.program_count = 1;
+    takeover("run", "{\"program\": \"folder\"}");
+    assert_detail(&run_alone(exec_check)->result, "program folder cannot be executed");
+    unsupervised = exec_create(
+        &(struct step_env){ .loop = &loop, .child = { .supervise_path = "/nowhere" }, .allowed = &allowed_here });
+    assert_detail(&run_alone(check_without_a_supervisor)->result, "the supervisor /nowhere cannot be run");
+    exec_destroy(unsupervised);
+}
+
 static void count_warnings(void *ctx, enum log_level level, const char *line)
 {
     *(unsigned *)ctx += level == LOG_LEVEL_WARNING && strstr(line, "event=program_may_live_on") != NULL;

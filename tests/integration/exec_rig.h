@@ -71,6 +71,7 @@ void the_check_of_rfc2136_only_reads_and_finds_a_wrong_key(void **state);
 void the_check_of_http_finds_a_health_page_without_an_address(void **state);
 void the_check_of_sql_finds_a_login_that_leads_to_the_primary(void **state);
 void an_attempt_whose_failure_counts_gets_all_its_time(void **state);
+void the_check_of_run_blames_the_program_only_if_it_was_looked_at(void **state);
 void a_program_that_may_outlive_its_attempt_is_logged(void **state);
 
 #endif

@@ -583,6 +583,7 @@ int main(void)
         cmocka_unit_test(the_check_of_rfc2136_only_reads_and_finds_a_wrong_key),
         cmocka_unit_test(the_check_of_http_finds_a_health_page_without_an_address),
         cmocka_unit_test(an_attempt_whose_failure_counts_gets_all_its_time),
+        cmocka_unit_test(the_check_of_run_blames_the_program_only_if_it_was_looked_at),
         cmocka_unit_test(a_program_that_may_outlive_its_attempt_is_logged),
         cmocka_unit_test(http_waits_for_the_health_page_of_the_new_site),
         cmocka_unit_test(http_with_once_does_not_repeat_a_get),

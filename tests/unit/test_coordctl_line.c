@@ -252,3 +252,17 @@ TEST(an_empty_name_is_not_taken_for_none)
     assert_int_equal(run("promote", ""), 2);
     assert_says(err, "a name is empty");
 }
+
+static int run_with_operands(const char *count)
+{
+    return program_run("bash", "",
+                       (const char *const[]){ "-c", "exec \"$0\" version $(seq $1)", COORDCTL, count, NULL });
+}
+
+TEST(more_operands_than_there_is_room_for_are_refused)
+{
+    assert_int_equal(run_with_operands("4500"), 2);
+    assert_says(err, "'4500' is one too many");
+    assert_int_equal(run_with_operands("4501"), 2);
+    assert_says(err, "too many operands; at most 4500");
+}
