@@ -123,8 +123,8 @@ static const struct field add_fields[] = {
 };
 static const struct record add_record = RECORD("add", add_fields);
 
-/* What is typed at the new host, in order. */
-static struct json_t *next_steps(const struct api_node *node, const struct member *m, const char *site)
+/* What is typed at the new host, and beside the authority's key, in order. It is made from the request, since a false leader chooses the state. */
+static struct json_t *next_steps(const struct api_node *node, const struct command_member_add *m, node_id id)
 {
     struct json_t *steps = json_make_array();
     char text[400];
@@ -132,14 +132,14 @@ static struct json_t *next_steps(const struct api_node *node, const struct membe
     if (node->tls) {
         const int bracket = m->address[0] == '['; /* of an IPv6 address */
 
-        text_set(text, sizeof text, "coordctl pki node DIR %s --id %" PRIu64 " --address %.*s", m->name, m->id,
+        text_set(text, sizeof text, "coordctl pki node DIR %s --id %" PRIu64 " --address %.*s", m->name, id,
                  (int)(strrchr(m->address, ':') - m->address) - 2 * bracket, m->address + bracket);
         json_append_text(steps, text);
     }
     text_set(text, sizeof text,
              "write its node file, with only its own entry under cluster: { id: %" PRIu64
              ", node: %s, site: %s, address: \"%s\"%s }",
-             m->id, m->name, site, m->address, m->witness ? ", witness: true" : "");
+             id, m->name, m->site, m->address, m->witness ? ", witness: true" : "");
     json_append_text(steps, text);
     text_set(text, sizeof text, "coordd join -c FILE --cluster %016" PRIx64, node->cluster);
     if (node->generation > 1)
@@ -155,13 +155,11 @@ static struct json_t *next_steps(const struct api_node *node, const struct membe
 static void on_added(struct api_submission *submission)
 {
     const struct state *s = api_state(submission->api);
-    int slot = state_member_slot(s, submission->outcome.value);
     struct api_node node = api_self(submission->api);
     struct json_t *body = api_success(submission->message);
 
     json_put_int(body, "id", (int64_t)submission->outcome.value);
-    if (slot >= 0)
-        json_put(body, "next", next_steps(&node, &s->members[slot], state_site_name(s, s->members[slot].site)));
+    json_put(body, "next", next_steps(&node, &submission->command.member_add, submission->outcome.value));
     json_put(body, "warnings", api_view_warnings(s));
     api_answer(submission->x, 200, body);
 }
