@@ -241,9 +241,11 @@ bool state_names_are_plain(const struct state *s)
         plain = plain && shape_is_plain(s->sites[i].name);
     for (unsigned i = 0; i < NODES_MAX; i++)
         plain = plain && shape_is_plain(s->members[i].name);
-    for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++)
+    for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++) {
+        plain = plain && (!svc->present || shape_is_plain(svc->operation.runbook));
         for (unsigned i = 0; svc->present && i < svc->operation.run_count; i++)
             plain = plain && shape_is_plain(svc->operation.runs[i].name);
+    }
     return plain;
 }
 

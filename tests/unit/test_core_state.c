@@ -381,9 +381,10 @@ TEST_ON(a_later_kept_state_goes_on_above_an_earlier_one_that_was_tried_first, st
     assert_true(k->state.next_member_id > earlier->next_member_id);
 }
 
-TEST_ON(a_line_end_is_found_in_the_name_of_a_site_a_member_or_a_step, struct core *k)
+TEST_ON(a_line_end_is_found_in_the_name_of_a_site_a_member_a_step_or_a_runbook, struct core *k)
 {
-    char *names[] = { k->state.sites[B].name, k->state.members[0].name, core_operation(k)->runs[0].name };
+    char *names[] = { k->state.sites[B].name, k->state.members[0].name, core_operation(k)->runs[0].name,
+                      core_operation(k)->runbook };
 
     core_begin_failover(k);
     for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
