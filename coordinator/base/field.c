@@ -268,10 +268,11 @@ static const struct field *value_wrong(const struct field *field, const void *at
     case FIELD_RECORD:
     case FIELD_RECORDS:
         return record_wrong(field->record, at);
+    case FIELD_WITH: /* it is printed into files as it is, and record_write() escapes line ends */
+        return strpbrk(text, "\n\r") == NULL ? NULL : field;
     case FIELD_BOOL:
     case FIELD_ENUM:
     case FIELD_SITE:
-    case FIELD_WITH:
         break;
     }
     return NULL; /* the decoder accepts only valid values of these types */

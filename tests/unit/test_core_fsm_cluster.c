@@ -110,6 +110,10 @@ TEST_ON(what_no_file_can_say_is_refused, struct core *k)
     config.takeover[1].after_count = 1;
     assert_refused(core_configure(k, &config), k);
     core_expect_reason(k, "the value of 'after' is not allowed");
+    core_config(&config);
+    text_set(config.takeover[0].with, sizeof config.takeover[0].with, "{}\n    mode: auto");
+    assert_refused(core_configure(k, &config), k);
+    core_expect_reason(k, "the value of 'with' is not allowed");
     for (unsigned i = 0; i < 2; i++) {
         core_config(&config);
         *(i == 0 ? &config.takeover[0].within_ms : &config.takeover[0].retry_ms) = 0;
