@@ -333,8 +333,8 @@ static enum status plan_checks(struct plan *p, const char *service, unsigned pla
     size_t count = json_item_count(p->members);
     struct sockaddr_storage parsed;
 
-    if (count > NODES_MAX)
-        return error_set(err, STATUS_FAILED, "the node lists more members than a cluster can have");
+    if (count == 0 || count > NODES_MAX)
+        return error_set(err, STATUS_FAILED, "the node lists %zu members, which no cluster can have", count);
     for (unsigned i = 0; i < count; i++) {
         const struct json_t *member = json_item(p->members, i);
 

@@ -60,6 +60,7 @@ static void print_keys(const struct ctl *ctl, const struct json_t *step)
     char keys[KEYS_MAX_BYTES];
 
     text_set(keys, sizeof keys, "%s", whole != NULL ? whole : "");
+    text_clean(keys, strlen(keys), false); /* only an answer's values are cleaned when it comes */
     ctl_print(ctl, "%s%s%s\n", ctl_word(step, "action"), whole != NULL ? " " : "", keys);
     free(whole);
 }

@@ -226,17 +226,19 @@ static int plan_dns(unsigned count, const char *name, const char *host)
              "\"members\": [");
     for (unsigned i = 0; i < count; i++)
         text_add(answer, sizeof answer, "{\"name\": \"%s\", \"address\": \"%s:7400\"}%s", name, host,
-                 i + 1 < count ? "," : "]}");
+                 i + 1 < count ? "," : "");
+    text_add(answer, sizeof answer, "]}");
     operation = answer;
     repeats = true;
     return run((struct ctl){ 0 }, ctl_dns);
 }
 
-TEST(no_dns_plan_is_made_for_more_members_than_a_cluster_can_have)
+TEST(no_dns_plan_is_made_for_no_members_or_too_many)
 {
     assert_int_equal(plan_dns(NODES_MAX, "a1", "192.0.2.9"), CTL_OK);
     assert_int_equal(plan_dns(NODES_MAX + 1, "a1", "192.0.2.9"), CTL_FAILED);
-    assert_says(said, "more members than a cluster can have");
+    assert_says(said, "members, which no cluster can have");
+    assert_int_equal(plan_dns(0, "", ""), CTL_FAILED);
     assert_null(strstr(said, "#!/bin/sh"));
 }
 
@@ -247,6 +249,14 @@ TEST(a_node_cannot_put_a_command_into_a_dns_plan)
     assert_says(said, "a name that no member can have");
     assert_int_not_equal(plan_dns(1, "a1", "'$(id)'"), CTL_OK);
     assert_says(said, "neither an IP address nor a DNS name");
+}
+
+TEST(a_key_of_a_step_cannot_steer_the_terminal)
+{
+    operation = "{\"steps\": [{\"action\": \"run\", \"with\": {\"a\\u009bb\": 1}}]}";
+    repeats = true;
+    assert_int_equal(run((struct ctl){ .service = "app" }, ctl_plan), CTL_OK);
+    assert_says(said, "{\"a  b\":1}");
 }
 
 TEST(a_watch_ends_when_its_reader_has_gone)
