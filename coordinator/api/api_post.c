@@ -122,15 +122,6 @@ static struct api_submission start_of(const struct api_call *c, enum operation_k
     return submission;
 }
 
-/* A caller who overrides the gate gap or standby does not want to wait for the present primary, and gets no switchover. */
-static enum operation_kind kind_of_move(const struct state *s, service_id service, uint32_t overrides,
-                                        struct phrase *why)
-{
-    return (overrides & (1u << GATE_GAP | 1u << GATE_STANDBY)) == 0 && !switchover_refused(s, service, why)
-               ? OPERATION_SWITCHOVER
-               : OPERATION_PROMOTE;
-}
-
 /* The target is the primary already. After a drill, a failback may have meant another site (core/drill.h). */
 static void answer_unmoved(const struct api_call *c, const struct command_operation_start *start)
 {
@@ -165,7 +156,7 @@ void api_promote(const struct api_call *c)
         !api_overrides(c, &in, GATES_OF_SERVICES, svc->config.name, &start->overrides) ||
         !api_choose_site(c, in.site, SITE_NONE, &start->to))
         return;
-    start->kind = kind_of_move(c->s, c->service, start->overrides, &why);
+    start->kind = switchover_or_promotion(c->s, c->service, start->overrides, &why);
     if (svc->primary == start->to && !operation_active(&svc->operation)) {
         answer_unmoved(c, start);
     } else if (switchover && start->kind != OPERATION_SWITCHOVER) {

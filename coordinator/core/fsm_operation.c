@@ -90,6 +90,9 @@ static const char *start_refused(const struct state *s, const struct command_ope
         return "the log has moved on: no drill waits for this move";
     if (in->kind == OPERATION_FAILOVER && !verdict_accuses(svc->views[in->from].verdict))
         return "the primary is not down, failed or gray";
+    if (in->kind == OPERATION_PROMOTE &&
+        switchover_or_promotion(s, in->service, in->overrides, &(struct phrase){ 0 }) != in->kind)
+        return "the primary serves, which the node that was asked did not know: ask again";
     return NULL;
 }
 

@@ -36,6 +36,14 @@ bool switchover_refused(const struct state *s, service_id service, struct phrase
     return true;
 }
 
+enum operation_kind switchover_or_promotion(const struct state *s, service_id service, uint32_t overrides,
+                                            struct phrase *why)
+{
+    bool cannot_wait = (overrides & (1u << GATE_GAP | 1u << GATE_STANDBY)) != 0;
+
+    return cannot_wait || switchover_refused(s, service, why) ? OPERATION_PROMOTE : OPERATION_SWITCHOVER;
+}
+
 static bool leaves_no_standby(const struct state *s, service_id service, site_id to, struct phrase *why)
 {
     const struct service *svc = &s->services[service];

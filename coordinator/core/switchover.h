@@ -9,6 +9,10 @@
 
 /* False: the primary holds a live lease under a guard that enforces it, and the node beside it does not call its server dead. True: `why` says what is amiss. */
 bool switchover_refused(const struct state *s, service_id service, struct phrase *why);
+/* What a move by hand is: a switchover whenever one is possible, unless the gate `gap` or `standby` is overridden. The log takes no other promotion, since that
+ * could lose writes of a primary that serves. `why` as above. */
+enum operation_kind switchover_or_promotion(const struct state *s, service_id service, uint32_t overrides,
+                                            struct phrase *why);
 /* True: `on_leave` has yet to run at `to`, or no other database site of a `sync` service can connect to it. No override lifts that. */
 bool switchover_target_refused(const struct state *s, service_id service, site_id to, struct phrase *why);
 /* The gate `ready` would let the service's operation go on. */

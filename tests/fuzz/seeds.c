@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/fsm.h"
+#include "core/gates.h"
 #include "core/leader.h"
 #include "core/version.h"
 #include "node/promise.h"
@@ -151,6 +152,7 @@ static void by_hand(struct making *m)
     c.operation_start = (struct command_operation_start){
         .kind = OPERATION_PROMOTE, .from = 0, .to = 1, .epoch = m->state.services[0].lease.epoch, .reason = "a test"
     };
+    c.operation_start.overrides = 1u << GATE_GAP;
     apply(m, &c);
     command_clear(&c, COMMAND_STEP_SKIP);
     c.step_skip.operation = m->state.services[0].operation.id;

@@ -379,9 +379,12 @@ TEST(a_person_promotes_while_the_primary_lives)
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed);
         command_clear(w->scratch, COMMAND_OPERATION_START);
-        w->scratch->operation_start = (struct command_operation_start){
-            .service = 0, .kind = OPERATION_PROMOTE, .from = 0, .to = 1, .epoch = service(w)->epoch
-        };
+        w->scratch->operation_start = (struct command_operation_start){ .service = 0,
+                                                                        .kind = OPERATION_PROMOTE,
+                                                                        .from = 0,
+                                                                        .to = 1,
+                                                                        .epoch = service(w)->epoch,
+                                                                        .overrides = 1u << GATE_GAP };
         assert_true(world_operator(w));
         expect_moved(w);
         assert_int_equal(world_service(service(w))->operation.certificate, CERT_AGENT);
@@ -397,9 +400,12 @@ TEST(an_aborted_operation_gives_the_right_back)
 
     sim_process_pause(&service(w)->servers[1].process); /* its sever cannot end */
     command_clear(w->scratch, COMMAND_OPERATION_START);
-    w->scratch->operation_start = (struct command_operation_start){
-        .service = 0, .kind = OPERATION_PROMOTE, .from = 0, .to = 1, .epoch = service(w)->epoch
-    };
+    w->scratch->operation_start = (struct command_operation_start){ .service = 0,
+                                                                    .kind = OPERATION_PROMOTE,
+                                                                    .from = 0,
+                                                                    .to = 1,
+                                                                    .epoch = service(w)->epoch,
+                                                                    .overrides = 1u << GATE_GAP };
     assert_true(world_operator(w));
     world_run(w, SIM_US_PER_S / 2); /* its node has not given it up yet: then the move would end by itself */
     assert_int_equal(world_service(service(w))->operation.state, OPERATION_RUNNING);

@@ -378,6 +378,17 @@ bool core_start(struct core *k, enum operation_kind kind, site_id to, uint32_t o
     return core_apply(k);
 }
 
+bool core_start_promotion(struct core *k, site_id to, uint32_t overrides)
+{
+    struct member *holder = &k->state.members[state_member_slot(&k->state, core_app(k)->lease.holder)];
+    bool heard = holder->heard, accepted;
+
+    holder->heard = false;
+    accepted = core_start(k, OPERATION_PROMOTE, to, overrides);
+    holder->heard = heard;
+    return accepted;
+}
+
 static bool on_operation(struct core *k, enum command_kind kind)
 {
     struct command *c = core_command(k, kind);

@@ -89,6 +89,8 @@ bool core_expire_alone(struct core *k);
 bool core_promises_ended(struct core *k, node_id node);
 bool core_sight(struct core *k, node_id node, uint64_t looked_index);
 bool core_start(struct core *k, enum operation_kind kind, site_id to, uint32_t overrides);
+/* A promotion by hand beside a primary that serves. It begins in a moment in which the holder is not heard, or it would be a switchover. */
+bool core_start_promotion(struct core *k, site_id to, uint32_t overrides);
 bool core_abort(struct core *k);
 bool core_approve(struct core *k);
 bool core_vouch(struct core *k);

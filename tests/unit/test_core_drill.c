@@ -286,7 +286,7 @@ TEST_ON(a_move_away_from_a_primary_that_answers_and_is_closed_counts_from_the_ou
 TEST_ON(a_promotion_does_not_wait_for_a_site_to_stand_down, struct core *k)
 {
     leave_and_begin_to_stand_down(k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, A, 0), k);
+    assert_accepted(core_start_promotion(k, A, 0), k);
     assert_int_equal(core_app(k)->leave_owed, 1u << A); /* should it be aborted */
 }
 

@@ -168,7 +168,7 @@ TEST_ON(a_service_is_removed_only_in_a_pause_and_without_a_lease, struct core *k
 TEST_ON(a_service_whose_revoked_lease_may_still_be_acted_on_is_not_removed, struct core *k)
 {
     core_primary(k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_accepted(core_abort(k), k);
     assert_int_equal(core_app(k)->lease.state, LEASE_REVOKED);
     assert_refused(core_pause_and_remove(k), k);
@@ -181,8 +181,7 @@ TEST_ON(a_new_service_does_not_inherit_the_incidents_of_a_removed_one, struct co
     struct service_config config;
 
     core_primary(k);
-    assert_accepted(
-        core_start(k, OPERATION_PROMOTE, B, 0) && core_abort(k) && core_expire(k) && core_pause_and_remove(k), k);
+    assert_accepted(core_start_promotion(k, B, 0) && core_abort(k) && core_expire(k) && core_pause_and_remove(k), k);
     assert_int_equal(k->state.incident_count, 1);
     core_config(&config);
     strcpy(config.name, "billing");
@@ -551,7 +550,7 @@ TEST_ON(the_executor_stays_while_its_lease_may_be_acted_on, struct core *k)
     core_primary(k);
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     assert_refused(core_executor(k, A, 15), k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_int_equal(core_app(k)->lease.state, LEASE_REVOKED);
     assert_refused(core_executor(k, A, 15), k);
     assert_accepted(core_expire(k), k);

@@ -115,7 +115,7 @@ TEST_ON(a_lease_stays_with_one_directory_except_in_a_pause, struct core *k)
 
 TEST_ON(a_server_in_another_directory_waits_until_the_first_is_closed, struct core *k)
 {
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_accepted(core_abort(k), k);
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_refused(grant_in_another_directory(k), k); /* the lease is revoked, and runs */
@@ -440,7 +440,7 @@ TEST_ON(a_sighting_of_an_epoch_that_is_over_is_refused, struct core *k)
 
 TEST_ON(a_person_is_not_asked_while_waiting_gives_proof, struct core *k)
 {
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_refused(core_vouch(k), k);
     core_expect_reason(k, "the lease is still running out: try again in 2000 ms");
     assert_false(core_proven(k));
@@ -449,7 +449,7 @@ TEST_ON(a_person_is_not_asked_while_waiting_gives_proof, struct core *k)
 TEST_ON(a_person_may_vouch_when_waiting_proves_nothing, struct core *k)
 {
     assert_accepted(core_renew(k, false), k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_refused(core_vouch(k), k);
     core_expect_reason(k, "may still write on a promise of node b1");
     assert_accepted(core_promises_ended(k, NODE_B), k);

@@ -83,7 +83,7 @@ TEST_AFTER(core_setup_bare, a_service_without_a_primary_is_not_moved, struct cor
 
 TEST_ON(a_start_revokes_the_lease, struct core *k)
 {
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_int_equal(core_app(k)->lease.state, LEASE_REVOKED);
     assert_refused(core_renew(k, true), k);
     assert_false(core_proven(k)); /* which proves nothing yet: the count runs on */
@@ -169,7 +169,7 @@ TEST_ON(a_proposal_touches_nothing, struct core *k)
 TEST_ON(a_promotion_by_hand_is_not_proposed, struct core *k)
 {
     core_app(k)->config.mode = MODE_PROPOSE;
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
 }
 
@@ -265,7 +265,7 @@ TEST_ON(an_operation_after_an_aborted_one_needs_its_own_proof, struct core *k)
 
 TEST_ON(a_fence_that_ends_after_the_abort_proves_nothing, struct core *k)
 {
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
     assert_accepted(core_abort(k), k);
     assert_refused(core_done(k, STEP_FENCE, A), k);
@@ -375,7 +375,7 @@ TEST_ON(agent_certificate_needs_every_instance, struct core *k)
     epoch_t epoch = core_app(k)->lease.epoch;
 
     assert_accepted(core_renew_as(k, NODE_A, epoch, 0xb2, 2000), k); /* the server was started anew */
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
     r = result_of(k, STEP_FENCE, A);
     r->result.instance_count = 2;
@@ -393,7 +393,7 @@ TEST_ON(agent_certificate_is_the_holders_alone, struct core *k)
 {
     struct step_run *run;
 
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
     run = &core_operation(k)->runs[core_run(k, STEP_FENCE, A)];
     run->node = 15; /* another host of the site: its servers are others */
@@ -481,7 +481,7 @@ TEST_ON(a_result_of_a_skipped_attempt_is_refused, struct core *k)
 
 TEST_ON(a_promotion_by_hand_causes_no_lockout, struct core *k)
 {
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_accepted(core_step(k, STEP_FENCE, A), k);
     assert_accepted(core_step(k, STEP_SEVER, B), k);
     assert_accepted(core_promote(k, B), k);
@@ -501,7 +501,7 @@ TEST_ON(a_promotion_whose_target_died_is_given_up_only_by_force, struct core *k)
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_accepted(core_heard(k, NODE_A, true), k);
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_STANDBY, 0), k);
-    assert_refused(core_start(k, OPERATION_PROMOTE, A, BIT(GATE_READY)), k);
+    assert_refused(core_start_promotion(k, A, BIT(GATE_READY)), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, A, BIT(GATE_READY) | BIT(GATE_OPERATION)), k);
     assert_int_not_equal(core_operation(k)->id, first);
     assert_int_equal(core_operation(k)->from, B);
@@ -528,4 +528,12 @@ TEST_ON(a_result_of_the_operation_before_is_refused, struct core *k)
     c->step_result = (struct command_step_result){ .operation = first, .run = 0, .attempt = 1, .node = NODE_B };
     assert_refused(core_apply(k), k);
     core_expect_reason(k, "there is no active operation");
+}
+
+/* The node that was asked lags, and has chosen a promotion for a primary that it takes for lost. */
+TEST_ON(a_primary_that_serves_is_left_only_by_a_switchover_or_by_force, struct core *k)
+{
+    assert_refused(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_READY), k);
+    core_expect_reason(k, "the primary serves");
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_GAP), k);
 }

@@ -391,7 +391,7 @@ TEST_ON(who_aborts_a_failover_gets_time_before_the_next, struct core *k)
 
 TEST_ON(an_aborted_move_by_hand_delays_no_failover, struct core *k)
 {
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_accepted(core_abort(k), k);
     core_lose_a(k);
     assert_int_equal(automatic(k, B), 0);

@@ -53,7 +53,7 @@ TEST_ON(an_operation_in_vain_keeps_what_its_step_has_seen, struct core *k)
 TEST_ON(a_move_that_gets_no_proof_is_given_up_for_that, struct core *k)
 {
     assert_accepted(core_renew(k, false), k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_accepted(core_expire(k), k);
     leader_applied(&leader, &k->state);
     leader_run(k, GIVE_UP_US + TTL_US + TICK_US);
@@ -97,7 +97,7 @@ TEST_ON(an_operation_that_can_end_is_not_given_up, struct core *k)
 
 TEST_ON(a_planned_move_to_a_site_that_is_lost_gives_the_primary_back_at_once, struct core *k)
 {
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     leader_applied(&leader, &k->state);
     assert_false(gives_up(k));
     assert_accepted(core_heard(k, NODE_B, false), k);
@@ -113,7 +113,7 @@ TEST_ON(a_planned_move_to_a_site_that_is_lost_gives_the_primary_back_at_once, st
 /* What is lost is known only when the target is severed: it stops before anything is lost, and says how much it would be. */
 TEST_ON(a_planned_move_that_would_lose_too_much_is_undone, struct core *k)
 {
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_READY), k);
+    assert_accepted(core_start_promotion(k, B, 1u << GATE_READY), k);
     assert_accepted(core_expire(k), k);
     assert_accepted(core_step(k, STEP_SEVER, B), k);
     core_operation(k)->runs[core_run(k, STEP_SEVER, B)].position.gap_bytes = 1475190080;

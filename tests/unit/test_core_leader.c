@@ -133,7 +133,7 @@ TEST_ON(a_clock_that_goes_back_counts_nothing, struct core *k)
 TEST_ON(the_count_runs_on_after_a_revocation, struct core *k)
 {
     leader_run(k, SECOND_US);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     leader_applied(&leader, &k->state);
     leader_run(k, ttl_us(k) - SECOND_US);
     assert_false(expires(k));

@@ -96,7 +96,7 @@ TEST_ON(after_a_write_without_a_lease_a_strict_service_moves_only_if_a_loss_is_a
 {
     in_sync(k, REPLICATION_SYNC);
     see_a_write_without_a_lease(k);
-    assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_refused(core_start_promotion(k, B, 0), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_GAP), k);
 }
 
@@ -260,7 +260,7 @@ TEST_ON(severing_a_partner_that_is_not_in_sync_proves_nothing, struct core *k)
     configure(k, REPLICATION_DEGRADABLE);
     renew(k, false, 1);
     assert_int_equal(core_app(k)->partner.site, B);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_refused(core_assign(k, STEP_SEVER, B), k);
 }
 

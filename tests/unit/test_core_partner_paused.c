@@ -28,7 +28,7 @@ TEST_ON(the_other_standbys_are_free_only_when_the_primary_renews, struct core *k
 static void sever_after_a_pause(struct core *k, uint64_t b_lsn, uint64_t c_lsn)
 {
     pause_and_resume(k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_step(k, STEP_FENCE, A), k);
+    assert_accepted(core_start_promotion(k, B, 0) && core_step(k, STEP_FENCE, A), k);
     assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, b_lsn), k);
     assert_accepted(core_assign(k, STEP_SEVER, C) && core_severed(k, C, 1, c_lsn), k);
 }

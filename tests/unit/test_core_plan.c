@@ -219,7 +219,7 @@ TEST_ON(a_step_whose_node_is_silent_names_it, struct core *k)
 
 TEST_ON(a_person_is_asked_to_vouch_only_when_waiting_gives_no_proof, struct core *k)
 {
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_waits(k, "by itself within", "wait, or");
     core_app(k)->lease.enforcement.enforcing = false;
     assert_waits(k, "does not enforce", "--fenced");
@@ -507,7 +507,7 @@ TEST_ON(nobody_is_promoted_when_nobody_is_left, struct core *k)
 static void begin_by_hand(struct core *k, uint32_t overrides)
 {
     core_add_c(k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, overrides), k);
+    assert_accepted(core_start_promotion(k, B, overrides), k);
     assert_accepted(core_step(k, STEP_FENCE, A), k);
 }
 
@@ -534,7 +534,7 @@ TEST_ON(a_promotion_by_hand_waits_for_its_target, struct core *k)
 
 TEST_ON(a_promotion_by_hand_severs_after_the_proof, struct core *k)
 {
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_accepted(core_promises_ended(k, NODE_B), k); /* the lease itself still runs */
     assert_false(due(k, STEP_SEVER));
     assert_true(due(k, STEP_FENCE));

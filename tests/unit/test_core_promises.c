@@ -18,7 +18,7 @@ TEST_ON(an_expiry_proves_nothing_while_a_promise_may_extend_the_lease, struct co
 
 TEST_ON(promises_may_be_over_before_the_lease_has_expired, struct core *k)
 {
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k); /* revokes it */
+    assert_accepted(core_start_promotion(k, B, 0), k); /* revokes it */
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_false(core_proven(k));
     assert_accepted(core_expire_alone(k), k);

@@ -28,7 +28,7 @@ static void begin(struct core *k, enum operation_kind kind, uint32_t overrides, 
 /* The standby is being reconnected, so its position is no longer true. */
 TEST_ON(an_aborted_operation_promotes_nobody_even_with_a_new_proof, struct core *k)
 {
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_accepted(core_step(k, STEP_FENCE, A) && core_step(k, STEP_SEVER, B), k);
     assert_accepted(core_abort(k) && core_expire(k), k);
     assert_true(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));

@@ -59,7 +59,7 @@ TEST_ON(people_and_operations_are_not_disturbed, struct core *k)
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_non_null(strstr(objection(k), "a person works on it"));
     assert_accepted(core_set(k, SERVICE_RESUME), k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_non_null(strstr(objection(k), "an operation is under way"));
     core_operation(k)->state = OPERATION_UNDOING;
     assert_null(strstr(objection(k), "an operation is under way"));

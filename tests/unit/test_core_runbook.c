@@ -134,7 +134,7 @@ TEST_ON(the_runbook_that_stands_a_site_down_yields_to_a_promotion_but_to_no_swit
     text_set(core_app(k)->config.on_leave, NAME_MAX_BYTES, "restore");
     assert_accepted(run_at(k, "restore", B), k);
     assert_refused(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
 }
 
 /* To start the application there before a planned move, for example. */

@@ -280,7 +280,7 @@ TEST_ON(the_longest_reason_of_the_longest_name_is_kept_whole, struct core *k)
 {
     core_speak_at_length(k);
     assert_accepted(core_renew(k, false), k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     core_expect_whole_reason(k, EVENT_OPERATION, "starts");
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_accepted(core_vouch(k), k);

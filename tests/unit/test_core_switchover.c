@@ -382,7 +382,7 @@ TEST_ON(but_one_whose_node_has_only_restarted_does, struct core *k)
         assert_accepted(core_opinion(k, n, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE | 1u << KIND_PATH), k);
     assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DOWN);
     assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
-    assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_refused(core_start_promotion(k, B, 0), k);
 }
 
 TEST_ON(a_shutdown_after_the_next_grant_is_an_operators, struct core *k)

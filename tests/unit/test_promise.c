@@ -151,7 +151,7 @@ TEST_ON(the_end_is_said_when_the_lease_is_over_and_the_promise_has_run_out, stru
 
 TEST_ON(the_end_of_a_revoked_lease_is_said_too, struct core *k)
 {
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start_promotion(k, B, 0), k);
     assert_true(due(k, NODE_B, NOW_US));
 }
 
