@@ -470,7 +470,7 @@ static bool can_take_over(const struct state *s, const struct operation *op)
     const struct step_run *sever = operation_run(op, STEP_SEVER, op->to);
     struct phrase why;
 
-    if (op->certified_ms == 0 && sever != NULL && sever->attempt == 0)
+    if (op->certified_ms == 0 && sever != NULL && sever->attempt == 0 && !plan_sever_lacks_server(s, op, sever))
         return target_passes_gates(s, op);
     return promotion_candidate(s, op, &why) != SITE_NONE;
 }

@@ -1,6 +1,6 @@
 /* Which node of a site the leader names as its executor. */
 #include "core/plan.h"
-#include "core_leader_fixture.h"
+#include "core_drill_fixture.h"
 
 AROUND_EACH_TEST(leader_setup, core_teardown);
 
@@ -164,16 +164,21 @@ TEST_ON(a_node_that_stood_in_ends_its_promises_before_the_one_beside_the_server_
     assert_named(k, NODE_B);
 }
 
+static void stand_in(struct core *k, site_id site)
+{
+    k->state.members[4] = (struct member){ .id = 15, .site = site, .heard = true };
+    assert_accepted(core_heard(k, NODE_A + site, false), k);
+    assert_named(k, 15);
+    core_app(k)->views[site].opinions[4].obstacle = OBSTACLE_NO_SOCKET;
+}
+
 /* Its attempt would bind the site to it, and an abort would wait for it to reconnect. */
 TEST_ON(a_node_that_stands_in_is_not_asked_to_sever, struct core *k)
 {
     struct plan_wait wait;
 
     core_begin_failover(k);
-    k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
-    assert_accepted(core_heard(k, NODE_B, false), k);
-    assert_named(k, 15);
-    report(k, 15, OBSTACLE_NO_SOCKET);
+    stand_in(k, B);
     assert_false(leader_proposes(k, COMMAND_STEP_ASSIGN));
     plan_wait(&k->state, core_operation(k), &wait);
     assert_says(phrase_say(wait.what).text, "start coordd at b1");
@@ -182,6 +187,16 @@ TEST_ON(a_node_that_stands_in_is_not_asked_to_sever, struct core *k)
     assert_named(k, NODE_B);
     assert_true(leader_proposes(k, COMMAND_STEP_ASSIGN));
     assert_int_equal(next.step_assign.node, NODE_B);
+}
+
+TEST_ON(a_severed_third_site_is_reason_enough_for_the_watchdog, struct core *k)
+{
+    core_add_c(k);
+    core_begin_failover(k);
+    stand_in(k, B);
+    assert_accepted(core_step(k, STEP_SEVER, C), k);
+    core_operation(k)->certified_ms = 0;
+    assert_null(plan_watchdog_objection(&k->state, core_operation(k), true));
 }
 
 TEST_ON(only_the_executor_raises_an_alarm_about_the_sites_server, struct core *k)
