@@ -229,8 +229,9 @@ bool operation_binds_executor(const struct operation *op, site_id site)
 {
     bool early = op->state == OPERATION_RUNNING || op->state == OPERATION_UNDOING;
 
-    for (unsigned i = 0; operation_active(op) && i < op->run_count; i++)
-        if (op->runs[i].site == site && (op->runs[i].state == RUN_ASSIGNED || (early && op->runs[i].attempt > 0)))
+    for (const struct step_run *run = op->runs; operation_active(op) && run < op->runs + op->run_count; run++)
+        if (run->site == site && run->step != STEP_SWITCH_OFF && /* another site's node runs that */
+            (run->state == RUN_ASSIGNED || (early && run->attempt > 0)))
             return true;
     return false;
 }

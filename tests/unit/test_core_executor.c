@@ -199,6 +199,19 @@ TEST_ON(a_severed_third_site_is_reason_enough_for_the_watchdog, struct core *k)
     assert_null(plan_watchdog_objection(&k->state, core_operation(k), true));
 }
 
+/* Only the executor gets the lease back after an abort. */
+TEST_ON(a_switch_off_does_not_keep_the_old_primarys_node_out, struct core *k)
+{
+    core_app(k)->config.accept_vm_pause = false;
+    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    core_ready_to_promote(k);
+    stand_in(k, A);
+    assert_accepted(core_assign(k, STEP_SWITCH_OFF, A) && core_failed(k, STEP_SWITCH_OFF, A), k);
+    assert_accepted(core_abort(k) && core_heard(k, NODE_A, true), k);
+    assert_int_equal(core_operation(k)->state, OPERATION_UNDOING);
+    assert_named(k, NODE_A);
+}
+
 TEST_ON(only_the_executor_raises_an_alarm_about_the_sites_server, struct core *k)
 {
     uint64_t before;
