@@ -119,13 +119,19 @@ bool schedule_disarms(const struct service *svc)
 
 /* ---- the leader ---- */
 
+/* A node that only stands in would fail the check, and a low score may switch the failover off. */
+static bool can_be_checked(const struct state *s, const struct service *svc, site_id site)
+{
+    return service_site_heard(s, svc, site) && service_absent_node(s, svc, site) == 0;
+}
+
 bool schedule_ends(const struct state *s, service_id service, struct command *out)
 {
     const struct service *svc = &s->services[service];
     const struct operation *op = &svc->operation;
 
     if (op->state != OPERATION_WORKING || drill_part_of(op->runbook) != PART_CHECK ||
-        (service_site_heard(s, svc, op->from) && service_site_heard(s, svc, op->to)))
+        (service_site_heard(s, svc, op->from) && can_be_checked(s, svc, op->to)))
         return false;
     command_clear(out, COMMAND_OPERATION_ABORT);
     out->operation_abort.operation = op->id;
@@ -261,7 +267,7 @@ bool schedule_next(const struct state *s, service_id service, int64_t now_ms, bo
         if ((moves || (isolated && !host_has_clone(s, svc->views[to].executor))) &&
             !drill_refused(s, service, mode, to, &why))
             return moves ? begin_check(s, service, to, out) : begin_drill(service, mode, to, out);
-        if (check && to != svc->primary && service_site_heard(s, svc, to) && !drill_simulates_loss(svc))
+        if (check && to != svc->primary && can_be_checked(s, svc, to) && !drill_simulates_loss(svc))
             return begin_check(s, service, to, out);
     }
     return false;

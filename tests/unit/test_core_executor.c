@@ -212,6 +212,13 @@ TEST_ON(a_switch_off_does_not_keep_the_old_primarys_node_out, struct core *k)
     assert_named(k, NODE_A);
 }
 
+TEST_ON(a_check_does_not_score_a_node_that_stands_in, struct core *k)
+{
+    assert_accepted(run(k, drill_part_word(PART_CHECK), B), k);
+    stand_in(k, B);
+    assert_true(leader_proposes(k, COMMAND_OPERATION_ABORT));
+}
+
 TEST_ON(only_the_executor_raises_an_alarm_about_the_sites_server, struct core *k)
 {
     uint64_t before;
