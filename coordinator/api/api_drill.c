@@ -161,6 +161,7 @@ void api_drill_start(const struct api_call *c)
 
     if (!api_read_body(c, "mode", "site soak_ms stay reason", &in) || !choose_site(c, in.site, &start->to))
         return;
+    start->from = c->svc->primary;
     start->mode = (enum drill_mode)in.mode;
     start->soak_ms = (uint32_t)in.soak_ms;
     start->by_hand = in.stay;

@@ -84,7 +84,7 @@ struct command_service_set {
 struct command_drill_start {
     service_id service;
     enum drill_mode mode;
-    site_id to;
+    site_id from, to; /* from: the primary, as the sender knew it */
     uint32_t soak_ms; /* at most DRILL_SOAK_MS_MAX */
     bool by_hand;
     bool scheduled;

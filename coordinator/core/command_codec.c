@@ -96,6 +96,7 @@ static void visit_drill_start(struct codec *c, struct command *m)
 {
     codec_service(c, &m->drill_start.service);
     CODEC_ENUM(c, &m->drill_start.mode, DRILL_MODE_COUNT);
+    codec_site_or_none(c, &m->drill_start.from);
     codec_site(c, &m->drill_start.to);
     codec_u32(c, &m->drill_start.soak_ms);
     codec_bool(c, &m->drill_start.by_hand);

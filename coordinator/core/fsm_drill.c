@@ -38,6 +38,11 @@ void fsm_drill_start(struct state *s, const struct command *c, struct outcome *o
 
     if (svc == NULL)
         return;
+    if (in->from != svc->primary) { /* the person has confirmed another site's loss */
+        fsm_refuse(o, "the primary is %s now, which the node that was asked did not know: ask again",
+                   state_site_name(s, svc->primary));
+        return;
+    }
     if (drill_refused(s, in->service, in->mode, in->to, &why)) {
         fsm_refuse(o, "no drill of %s can begin: %s", svc->config.name, phrase_say(why).text);
         return;

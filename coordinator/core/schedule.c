@@ -217,12 +217,14 @@ static bool was_just_cleared(const struct service *svc)
            svc->schedule.finding_count == 0;
 }
 
-static bool begin_drill(service_id service, enum drill_mode mode, site_id to, struct command *out)
+static bool begin_drill(const struct state *s, service_id service, enum drill_mode mode, site_id to,
+                        struct command *out)
 {
     command_clear(out, COMMAND_DRILL_START);
     out->drill_start = (struct command_drill_start){
         .service = service, .mode = mode, .to = to, .soak_ms = mode != DRILL_ISOLATED ? SOAK_MS : 0, .scheduled = true
     };
+    out->drill_start.from = s->services[service].primary;
     phrase_put(out->drill_start.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_SCHEDULE, ""));
     return true;
 }
@@ -260,13 +262,13 @@ bool schedule_next(const struct state *s, service_id service, int64_t now_ms, bo
     }
     if (last->id != 0 && now_ms - last->ended_ms < SCHEDULE_QUIET_MS)
         return moves && was_just_cleared(svc) && !drill_refused(s, service, mode, last->to, &why) &&
-               begin_drill(service, mode, last->to, out);
+               begin_drill(s, service, mode, last->to, out);
     for (unsigned i = 0; turn && i < svc->config.site_count; i++) {
         site_id to = svc->config.sites[i].site;
 
         if ((moves || (isolated && !host_has_clone(s, svc->views[to].executor))) &&
             !drill_refused(s, service, mode, to, &why))
-            return moves ? begin_check(s, service, to, out) : begin_drill(service, mode, to, out);
+            return moves ? begin_check(s, service, to, out) : begin_drill(s, service, mode, to, out);
         if (check && to != svc->primary && can_be_checked(s, svc, to) && !drill_simulates_loss(svc))
             return begin_check(s, service, to, out);
     }

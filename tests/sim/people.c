@@ -101,6 +101,7 @@ void people_drill(struct world_service *ws)
     } else {
         c->drill_start = (struct command_drill_start){ .service = ws->number, .by_hand = true };
         c->drill_start.mode = (enum drill_mode)sim_random(w->sim, DRILL_MODE_COUNT);
+        c->drill_start.from = world_service(ws)->primary;
         c->drill_start.to = (site_id)sim_random(w->sim, w->server_count);
     }
     (void)world_operator(w);

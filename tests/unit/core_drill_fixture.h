@@ -20,6 +20,7 @@ static inline bool start_as(struct core *k, enum drill_mode mode, site_id to, bo
 
     c->drill_start =
         (struct command_drill_start){ .service = APP, .mode = mode, .to = to, .soak_ms = SOAK_MS, .by_hand = by_hand };
+    c->drill_start.from = core_app(k)->primary;
     text_set(c->drill_start.reason, DETAIL_MAX_BYTES, "%s", k->reason);
     return core_apply(k);
 }

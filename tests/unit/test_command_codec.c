@@ -180,7 +180,7 @@ static const struct {
     PART(COMMAND_NOTIFIED, notified, 6),
     PART(COMMAND_FOLLOWED, followed, 3),
     PART(COMMAND_REJOIN, rejoin, 0),
-    PART(COMMAND_DRILL_START, drill_start, 3 + 3 + 2),
+    PART(COMMAND_DRILL_START, drill_start, 3 + 2 + 2),
     PART(COMMAND_DRILL_STOP, drill_stop, 7),
 };
 #undef PART

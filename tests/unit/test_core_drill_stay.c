@@ -118,3 +118,12 @@ TEST_ON(a_drill_whose_switchover_has_lost_writes_fails, struct core *k)
     assert_int_equal(drill(k)->phase, DRILL_FAILED);
     assert_says(phrase_say(drill(k)->detail).text, "the move to site-b lost 100 bytes of WAL, and 0 are allowed");
 }
+
+TEST_ON(a_drill_that_was_meant_for_an_earlier_primary_does_not_begin, struct core *k)
+{
+    core_command(k, COMMAND_DRILL_START)->drill_start =
+        (struct command_drill_start){ .service = APP, .mode = DRILL_SWITCHOVER, .from = C, .to = B };
+    assert_refused(core_apply(k), k);
+    core_expect_reason(k, "the primary is site-a now");
+    assert_accepted(start(k), k);
+}

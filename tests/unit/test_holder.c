@@ -291,7 +291,7 @@ TEST_ON(a_new_executor_leaves_the_live_lease_of_another_node_alone, struct core 
 TEST_ON(a_drill_that_treats_the_site_as_lost_ends_its_renewals, struct core *k)
 {
     core_command(k, COMMAND_DRILL_START)->drill_start =
-        (struct command_drill_start){ .service = APP, .mode = DRILL_LOSS, .to = B };
+        (struct command_drill_start){ .service = APP, .mode = DRILL_LOSS, .from = A, .to = B };
     assert_accepted(core_apply(k), k);
     (void)holder_transmit(k);
     assert_int_equal(holder_count(SUBMITTED), 0);
