@@ -303,9 +303,8 @@ static void apply(struct applying *a)
                    "this node is behind the leader, so its copy of the configuration may be old; nothing was applied");
     } else if (!allowed(a, &refused) && !dry_run) {
         api_refuse(a->x, STATUS_REFUSED, NULL, "nothing was applied: %s", refused.reason);
-    } else if (a->count == 0 && !dry_run && a->leaderless) { /* it may have missed another apply */
-        api_refuse_submission(a->x, STATUS_NO_LEADER,
-                              "the file matches this node's copy of the configuration, which may be old");
+    } else if (a->leaderless && !dry_run) { /* likewise: it may have missed another apply */
+        api_refuse_submission(a->x, STATUS_NO_LEADER, "its copy of the configuration may be old; nothing was applied");
     } else if (a->count == 0 || dry_run) {
         if (a->behind)
             text_set(refused.reason, sizeof refused.reason, "this node is behind the leader; use another");

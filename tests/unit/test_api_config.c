@@ -94,7 +94,9 @@ TEST(a_node_without_a_leader_cannot_say_that_nothing_differs)
     same = json_print(body);
     assert_int_equal(call("POST", "/v1/config/apply?dry_run=1", same), 200);
     assert_int_equal(call("POST", "/v1/config/apply", same), 503);
-    assert_says(answer_text("message"), "the file matches this node's copy of the configuration");
+    assert_says(answer_text("message"), "its copy of the configuration may be old");
+    assert_int_equal(send_file("/v1/config/apply", SERVICE("app", "2MiB", "1", "5432"), ""), 503);
+    assert_says(answer_text("message"), "its copy of the configuration may be old");
     free(same);
     json_free(body);
 }
