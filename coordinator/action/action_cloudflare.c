@@ -52,13 +52,14 @@ static bool is_zone(const char *text)
 static const struct shape shape_zone = { is_zone,
                                          "the id of a zone, 32 characters (023e105f4ecef8ad9ca31a8372d0c353)" };
 
-/* The token is sent to the endpoint, so it must use TLS. With an '@' the real host would not be the one at the URL's start. */
+/* Any secret may be named as the token, and is sent as it is. So no other host gets it, although the secret may be listed for that host. With an '@' the real host
+ * would not be the one at the URL's start. */
 static bool is_endpoint(const char *text)
 {
     return shape_is_url(text) && strchr(text, '@') == NULL &&
-           (strncmp(text, "https://", 8) == 0 || strncmp(text, "http://127.0.0.1:", 17) == 0);
+           (strncmp(text, "https://api.cloudflare.com/", 27) == 0 || strncmp(text, "http://127.0.0.1:", 17) == 0);
 }
-static const struct shape shape_endpoint = { is_endpoint, "an https URL without a user" };
+static const struct shape shape_endpoint = { is_endpoint, "a URL below https://api.cloudflare.com/" };
 
 static const struct field fields[] = {
     FIELD(cloudflare_keys, zone, "zone", TEXT, .required = true, .shape = &shape_zone,

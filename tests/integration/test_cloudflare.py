@@ -197,9 +197,8 @@ class Cloudflare(unittest.TestCase):
     def test_the_token_goes_nowhere_else(self) -> None:
         self.assertIn("this host does not send secret cloudflare to api.cloudflare.com",
                       self.point_at("site-b", 2, endpoint="https://api.cloudflare.com/client/v4")[1])
-        self.assertIn("secret cloudflare to 2001:db8::1:", self.point_at("site-b", 2, endpoint="https://[2001:db8::1]:8443/v4")[1])
-        for endpoint in ("http://api.cloudflare.com/client/v4", "https://127.0.0.1:1@api.cloudflare.com/"):
-            self.assertIn("expected an https URL without a user", self.point_at("site-b", 2, endpoint=endpoint)[1])
+        for endpoint in ("http://api.cloudflare.com/client/v4", "https://127.0.0.1:1@api.cloudflare.com/", "https://127.0.0.1:5432/", "https://api.cloudflare.com.example/"):
+            self.assertIn("expected a URL below https://api.cloudflare.com/", self.point_at("site-b", 2, endpoint=endpoint)[1])
 
     def test_an_answer_that_is_lost_does_no_harm(self) -> None:
         self.zone.swallow = True
