@@ -52,7 +52,9 @@ static const struct field cluster_fields[] = {
                   "uses there. The account needs only the rights that the steps need."),
     FIELD(cluster, manifests, "manifests", TEXT, .shape = &shape_path, .example = "/srv/manifests",
           .help = "A folder that only this host's administrator can write to. Steps may apply only what is in this "
-                  "folder. Left out: they may apply nothing."),
+                  "folder. Keep no secret in its YAML and JSON files: kubectl may quote them in an error, which enters "
+                  "the log. "
+                  "Left out: they may apply nothing."),
 };
 static const struct record cluster_record = RECORD("cluster", cluster_fields);
 
