@@ -17,8 +17,9 @@ static bool is_endpoint(const char *text)
 {
     return shape_is_url(text) && strchr(text, '@') == NULL && text[strlen(text) - 1] != '/';
 }
-static const struct shape shape_endpoint = { is_endpoint,
-                                             "a URL without a user or a final slash (https://route53.amazonaws.com)" };
+static const struct shape shape_endpoint = {
+    is_endpoint, "a URL without a user, a ${VARIABLE} or a final slash (https://route53.amazonaws.com)"
+};
 
 static const struct shape shape_zone = { is_zone, "the id of a hosted zone (Z2FDTNDATAQYW2)" };
 
