@@ -307,13 +307,14 @@ static enum status find_checks(struct plan *p, const struct json_t *member, char
     const char *node = ctl_word(member, "name"), *given = given_address(p->ctl, node);
     const char *from = given != NULL ? given : ctl_word(member, "address");
     char address[HOST_TEXT_MAX];
+    struct sockaddr_storage parsed;
 
     text_set(address, sizeof address, "%.*s", (int)strcspn(from, ","), from);
     text_set(p->fix, sizeof p->fix,
              "coordctl dns plan --address %s=HOST[:PORT],... as the Internet reaches each node's `checks`", node);
     if (address_split(address, CHECKS_PORT, host, port, err) != STATUS_OK)
         return error_wrap(err, "--address %s=", node);
-    if (!shape_is_host(host))
+    if (!address_parse(host, 0, &parsed) && !shape_is_host(host))
         return error_set(err, STATUS_INVALID, "the address of node %s is neither an IP address nor a DNS name", node);
     if (given != NULL)
         return STATUS_OK;

@@ -236,10 +236,11 @@ static int plan_dns(unsigned count, const char *name, const char *host)
 TEST(no_dns_plan_is_made_for_no_members_or_too_many)
 {
     assert_int_equal(plan_dns(NODES_MAX, "a1", "192.0.2.9"), CTL_OK);
-    assert_int_equal(plan_dns(NODES_MAX + 1, "a1", "192.0.2.9"), CTL_FAILED);
-    assert_says(said, "members, which no cluster can have");
-    assert_int_equal(plan_dns(0, "", ""), CTL_FAILED);
-    assert_null(strstr(said, "#!/bin/sh"));
+    for (unsigned count = 0; count <= NODES_MAX + 1; count += NODES_MAX + 1) {
+        assert_int_equal(plan_dns(count, "a1", "192.0.2.9"), CTL_FAILED);
+        assert_says(said, "members, which no cluster can have");
+        assert_null(strstr(said, "#!/bin/sh"));
+    }
 }
 
 /* A person runs the plan with the rights to change Route 53. */
@@ -249,6 +250,8 @@ TEST(a_node_cannot_put_a_command_into_a_dns_plan)
     assert_says(said, "a name that no member can have");
     assert_int_not_equal(plan_dns(1, "a1", "'$(id)'"), CTL_OK);
     assert_says(said, "neither an IP address nor a DNS name");
+    assert_int_not_equal(plan_dns(1, "a1", "[2001:db8::1%'$(id)']"), CTL_OK);
+    assert_int_equal(plan_dns(1, "a1", "[2001:0DB8::1]"), CTL_OK);
 }
 
 TEST(a_key_of_a_step_cannot_steer_the_terminal)
