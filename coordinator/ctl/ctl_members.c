@@ -99,10 +99,11 @@ static int await_raft(const struct ctl *ctl, bool exits)
 
         json_free(answer);
         if (!answered && exits)
-            (void)fprintf(ctl->err,
-                          "coordctl: %s no longer answers; before you stop or wipe %s, see coordctl members list at "
-                          "another node\n",
-                          ctl_contact(ctl), ctl->operands[0]);
+            (void)fprintf(
+                ctl->err,
+                "coordctl: %s no longer answers; before you stop or wipe node %s, see coordctl members list at "
+                "another node\n",
+                ctl_contact(ctl), ctl->operands[0]);
         if (answered ? !counts : exits)
             return CTL_OK;
         if (waited_ms >= limit_ms)
@@ -112,10 +113,10 @@ static int await_raft(const struct ctl *ctl, bool exits)
                           ctl_span(limit_ms).text);
         told = waited_ms >= QUIET_MS;
     }
-    (void)fprintf(
-        ctl->err,
-        "coordctl: Raft may still need the vote of %s: before you stop it, see coordctl members list at the leader\n",
-        ctl->operands[0]);
+    (void)fprintf(ctl->err,
+                  "coordctl: Raft may still need the vote of node %s: before you stop it, see coordctl members list at "
+                  "the leader\n",
+                  ctl->operands[0]);
     return CTL_TIMED_OUT;
 }
 

@@ -27,7 +27,7 @@ TEST(a_node_that_loses_its_vote_is_awaited_until_raft_has_dropped_it)
     api_fixture_begin(FIXTURE_UNHEEDING);
     for (unsigned i = 0; i < 2; i++) {
         assert_int_equal(run("members", ways[i], "c1", "--timeout", "3s"), 4);
-        assert_says(err, "Raft may still need the vote of c1");
+        assert_says(err, "Raft may still need the vote of node c1");
     }
 }
 
