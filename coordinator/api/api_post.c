@@ -288,7 +288,8 @@ static void submit_operation(const struct api_call *c, operation_id id, enum com
 static void submit_step(const struct api_call *c, operation_id id, enum command_kind kind, const struct api_body *in)
 {
     struct api_submission submission = { .command = { .kind = kind,
-                                                      .step_skip.operation = id } }; /* both share their fields */
+                                                      .step_skip.operation = id }, /* both share their fields */
+                                         .fix = "coordctl status" };
 
     if (kind == COMMAND_STEP_SKIP && in->reason[0] == '\0') {
         api_refuse(c->x, STATUS_INVALID, "add --reason \"WHY\"", "a step that is skipped needs a reason");
