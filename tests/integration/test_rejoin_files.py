@@ -106,7 +106,7 @@ class FilesTest(Pair):
         self.assertEqual(self.old.sql("SELECT count(*) FROM orders WHERE id IN (2001, 2002)"), [(2,)])
 
     def test_a_server_with_broken_glass_is_not_stopped_though_its_control_file_says_shut_down(self):
-        """So it does at the beginning of a start."""
+        """pg_controldata says so at the beginning of a start."""
         self.part()
         self.old.start()
         pid = self.old.postmaster_pid()

@@ -411,6 +411,7 @@ class Route53(Amazon):
         self.assertEqual((done, said[:54]), (False, "this host does not send secret aws to localhost: if th"))
         for host in "thief.execute-api.us-east-1.amazonaws.com", "route53.s3.amazonaws.com":  # any customer of Amazon's can have such a host
             self.assertIn(f"this host does not send secret aws to {host}", self.point_at("site-b", 2, endpoint=f"https://{host}")[1])
+        self.assertIn("secret aws to 2001:db8::1:", self.point_at("site-b", 2, endpoint="https://[2001:db8::1]:8443")[1])
         done, said = self.point_at("site-b", 2, endpoint="https://route53.amazonaws.com:443@127.0.0.2")
         self.assertFalse(done)
         self.assertIn("a URL without a user", said)

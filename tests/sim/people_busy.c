@@ -104,6 +104,7 @@ static void skip_or_begin(struct world_service *ws)
         command_clear(w->scratch, run->step == STEP_TAKEOVER || sim_chance(w->sim, 300000) ? COMMAND_STEP_BEGIN
                                                                                            : COMMAND_STEP_SKIP);
         w->scratch->step_skip.operation = op->id;
+        w->scratch->step_skip.approves = run->attempt == 0;
         text_set(w->scratch->step_skip.step, NAME_MAX_BYTES, "%s", run->name);
         (void)world_operator(w);
     }

@@ -93,6 +93,11 @@ TEST_ON(a_low_score_is_checked_again_soon_and_a_good_one_on_schedule, struct cor
     serve(k, SCHEDULE_QUIET_MS);
     assert_false(leader_does(k, COMMAND_OPERATION_START));
     serve(k, SCHEDULE_DAY_MS);
+    k->state.members[4] = (struct member){ .id = 15, .site = B }; /* is away, and has the server */
+    core_app(k)->views[B].opinions[1].obstacle = OBSTACLE_NO_SOCKET;
+    assert_false(leader_does(k, COMMAND_OPERATION_START));
+    core_app(k)->views[B].opinions[1].obstacle = OBSTACLE_NONE;
+    k->state.members[4].id = 0;
     assert_true(leader_does(k, COMMAND_OPERATION_START));
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_true(leader_does(k, COMMAND_OPERATION_ABORT));

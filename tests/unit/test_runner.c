@@ -541,7 +541,7 @@ TEST(closing_cancels_waits_and_submits_no_more)
     assert_int_equal(w->submission_count, 1);
 }
 
-TEST(a_node_that_is_given_up_stops_its_takeover_but_no_runbook)
+TEST(a_node_that_is_given_up_stops_its_takeover_but_no_ordinary_runbook)
 {
     add_run(0, STEP_TAKEOVER, 1, SELF, RUN_ASSIGNED);
     add_run(0, STEP_TAKEOVER, 1, SELF, RUN_ASSIGNED);
