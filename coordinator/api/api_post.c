@@ -91,8 +91,11 @@ static void answer_gates(const struct state *s, struct http_exchange *x, const s
 
 static void on_promotion_refused(struct api_submission *submission)
 {
-    answer_gates(api_state(submission->api), submission->x, &submission->command.operation_start,
-                 submission->outcome.reason);
+    if (submission->outcome.value == 0) /* no gate has refused, whatever this node's state says of them */
+        api_refuse(submission->x, STATUS_REFUSED, NULL, "%s", submission->outcome.reason);
+    else
+        answer_gates(api_state(submission->api), submission->x, &submission->command.operation_start,
+                     submission->outcome.reason);
 }
 
 static void answer_dry_run(const struct state *s, struct http_exchange *x, const struct command_operation_start *start)

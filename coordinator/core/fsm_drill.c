@@ -39,7 +39,8 @@ void fsm_drill_start(struct state *s, const struct command *c, struct outcome *o
     if (svc == NULL)
         return;
     if (in->from != svc->primary) { /* the person has confirmed another site's loss */
-        fsm_refuse(o, "the primary is %s now, which the node that was asked did not know: ask again",
+        fsm_refuse(o,
+                   "the primary is %s now, which the node that was asked did not know: ask again, or ask another node",
                    state_site_name(s, svc->primary));
         return;
     }

@@ -90,9 +90,6 @@ static const char *start_refused(const struct state *s, const struct command_ope
         return "the log has moved on: no drill waits for this move";
     if (in->kind == OPERATION_FAILOVER && !verdict_accuses(svc->views[in->from].verdict))
         return "the primary is not down, failed or gray";
-    if (in->kind == OPERATION_PROMOTE &&
-        switchover_or_promotion(s, in->service, in->overrides, &(struct phrase){ 0 }) != in->kind)
-        return "the primary serves, which the node that was asked did not know: ask again";
     return NULL;
 }
 
@@ -236,7 +233,8 @@ static void start_runbook(struct state *s, struct service *svc, const struct com
     if (operation_active(&svc->operation))
         refuse_busy(svc, o);
     else if (in->from != svc->primary) /* a node that lags has chosen the site by the old primary */
-        fsm_refuse(o, "the primary is %s now, which the node that was asked did not know: ask again",
+        fsm_refuse(o,
+                   "the primary is %s now, which the node that was asked did not know: ask again, or ask another node",
                    state_site_name(s, svc->primary));
     else if (fsm_drill_part_refused(svc, in))
         fsm_refuse(o, "%s is part of a drill: coordctl drill start %s --mode isolated", in->runbook, svc->config.name);
@@ -295,6 +293,11 @@ void fsm_operation_start(struct state *s, const struct command *c, struct outcom
     }
     if (in->kind == OPERATION_RUNBOOK) {
         start_runbook(s, svc, c, o);
+        return;
+    }
+    /* Before the gates: they would advise to force what a switchover does not need. */
+    if (in->kind == OPERATION_PROMOTE && switchover_or_promotion(s, in->service, overrides, &objection) != in->kind) {
+        fsm_refuse(o, "the primary serves, which the node that was asked did not know: ask again, or ask another node");
         return;
     }
     no = gates_check(s, in->service, in->to, in->kind, overrides, s->now_ms);

@@ -51,7 +51,7 @@ TEST_ON(a_gate_that_cannot_be_forced_says_so, struct core *k)
     core_expect_reason(k, "gate armed of app: it was never armed: coordctl arm app");
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_UNKNOWN, ROLE_UNKNOWN, 0),
                     k); /* a gate before it says no, too */
-    assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_refused(core_start_promotion(k, B, 0), k);
     core_expect_reason(k, "nothing is known yet of the server at site-b");
 }
 
@@ -533,7 +533,9 @@ TEST_ON(a_result_of_the_operation_before_is_refused, struct core *k)
 /* The node that was asked lags, and has chosen a promotion for a primary that it takes for lost. */
 TEST_ON(a_primary_that_serves_is_left_only_by_a_switchover_or_by_force, struct core *k)
 {
-    assert_refused(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_READY), k);
+    assert_accepted(core_ready(k, B, false), k);
+    assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
     core_expect_reason(k, "the primary serves");
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_GAP), k);
+    assert_refused(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_READY), k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_READY | 1u << GATE_GAP), k);
 }

@@ -146,7 +146,7 @@ TEST_ON(a_refusal_says_the_whole_obstacle_also_with_the_longest_names, struct co
     text_set(site, NAME_MAX_BYTES, "b%0*d", NAME_MAX_BYTES - 2, 0);
     for (int o = OBSTACLE_NONE + 1; o < OBSTACLE_COUNT; o++) {
         opine_obstacle(k, (enum obstacle)o);
-        assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
+        assert_refused(core_start_promotion(k, B, 0), k);
         core_expect_reason(k, phrase_say(phrase_of_obstacle((enum obstacle)o, site)).text);
     }
 }

@@ -135,10 +135,10 @@ TEST_ON(only_a_person_promotes_what_may_lack_a_write, struct core *k)
 {
     core_add_c(k);
     configure(k, REPLICATION_SYNC);
-    assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_refused(core_start_promotion(k, B, 0), k);
     core_expect_reason(k, "no standby is known to hold");
     renew(k, true, 1);
-    assert_refused(core_start(k, OPERATION_PROMOTE, C, 0), k);
+    assert_refused(core_start_promotion(k, C, 0), k);
     core_expect_reason(k, "only site-b is known to hold");
     assert_accepted(core_start(k, OPERATION_PROMOTE, C, 1u << GATE_GAP), k);
     assert_refused(core_assign(k, STEP_SEVER, B), k); /* it takes another proof first */
@@ -403,7 +403,7 @@ TEST_ON(a_partner_whose_site_is_removed_is_replaced_at_the_next_renewal, struct 
     assert_refused(core_configure(k, &config), k);
     config.replication = REPLICATION_DEGRADABLE;
     assert_accepted(core_configure(k, &config), k);
-    assert_refused(core_start(k, OPERATION_PROMOTE, C, 0), k);
+    assert_refused(core_start_promotion(k, C, 0), k);
     core_expect_reason(k, "put that site back");
     renew(k, true, 1);
     assert_false(core_app(k)->partner.in_sync);

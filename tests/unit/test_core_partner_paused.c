@@ -16,7 +16,7 @@ static void pause_and_resume(struct core *k)
 TEST_ON(the_other_standbys_are_free_only_when_the_primary_renews, struct core *k)
 {
     pause_and_resume(k);
-    assert_refused(core_start(k, OPERATION_PROMOTE, C, 0), k);
+    assert_refused(core_start_promotion(k, C, 0), k);
     core_expect_reason(k, "only site-b is known to hold");
     assert_false(partner_forbids(core_app(k), B));
     partner_renewed(&k->state, core_app(k)); /* with a report from before the pause */

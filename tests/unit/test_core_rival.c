@@ -28,7 +28,7 @@ TEST_ON(no_third_site_is_promoted_while_the_glass_is_broken_or_being_mended, str
     for (unsigned i = 0; i < 3; i++) {
         b_reports(k, ROLE_PRIMARY, mending[i]);
         assert_refused(core_start(k, OPERATION_FAILOVER, C, 0), k);
-        assert_refused(core_start(k, OPERATION_PROMOTE, C, 0), k);
+        assert_refused(core_start_promotion(k, C, 0), k);
         core_expect_reason(k, i == 0 ? "site-b takes writes without a lease" : "site-b may have taken writes");
     }
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_STANDBY | 1u << GATE_READY), k);

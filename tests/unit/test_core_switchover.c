@@ -354,7 +354,7 @@ TEST_ON(no_failover_follows_an_abort_before_the_old_primary_had_time_to_start, s
 TEST_ON(the_same_command_typed_again_does_not_lose_what_the_abort_has_saved, struct core *k)
 {
     abort_after_the_shutdown(k);
-    assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_refused(core_start_promotion(k, B, 0), k);
     core_expect_reason(k, "wait until it serves");
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_GAP), k);
 }
