@@ -309,6 +309,8 @@ static bool target_is_not_ready(const struct question *q)
 static bool target_may_lack_writes(const struct question *q)
 {
     bool returns = switchover_keeps_writes(q->svc, q->now_ms); /* a failover waits for it at the gate hold_down */
+    bool serves_in_shadow = q->svc->config.mode == MODE_SHADOW && q->svc->primary != SITE_NONE &&
+                            q->svc->views[q->svc->primary].verdict == VERDICT_UP;
     site_id rival = rival_besides(q->svc, q->target), open = rival_open_besides(q->s, q->svc, q->target);
 
     if (open != SITE_NONE) {
@@ -330,8 +332,8 @@ static bool target_may_lack_writes(const struct question *q)
                 service_own_opinion(q->s, q->svc, q->target)->later_timeline);
         return true;
     }
-    if (returns && !partner_forbids(q->svc, q->target))
-        because(q, PHRASE_PRIMARY_RETURNS, "");
+    if ((returns || serves_in_shadow) && !partner_forbids(q->svc, q->target))
+        because(q, returns ? PHRASE_PRIMARY_RETURNS : PHRASE_SHADOW_SERVES, "");
     else if (q->svc->partner.in_sync)
         because(q,
                 service_config_site(&q->svc->config, q->svc->partner.site) != NULL ? PHRASE_ONLY_PARTNER
@@ -341,7 +343,7 @@ static bool target_may_lack_writes(const struct question *q)
         because(q, PHRASE_FORMER_PARTNER, "%s", state_site_name(q->s, q->svc->partner.former));
     else
         because(q, PHRASE_NO_PARTNER, "");
-    return (q->kind == OPERATION_PROMOTE && returns) ||
+    return (q->kind == OPERATION_PROMOTE && (returns || serves_in_shadow)) ||
            (q->kind != OPERATION_SWITCHOVER && partner_forbids(q->svc, q->target));
 }
 

@@ -159,6 +159,7 @@
     /* Why no switchover or drill can begin, or go on */ \
     X(PHRASE_NOT_ENFORCED, "not_enforced", "it is paused, in shadow or not armed, so nothing would stop writes at its primary") \
     X(PHRASE_PRIMARY_RETURNS, "primary_returns", "the primary is starting again after an aborted switchover, and may hold writes that no standby has: wait until it serves") \
+    X(PHRASE_SHADOW_SERVES, "shadow_serves", "the primary serves, and in shadow there is no switchover, so its last writes may be lost: apply `mode: propose` first") \
     X(PHRASE_NOT_SERVING, "not_serving", "the primary does not serve") \
     X(PHRASE_NOT_PROMOTED, "not_promoted", "the primary is not promoted yet") \
     X(PHRASE_HOLDER_SILENT, "holder_silent", "the node beside the primary is not in contact") \
