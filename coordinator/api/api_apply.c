@@ -306,8 +306,9 @@ static void apply(struct applying *a)
     } else if (a->leaderless && !dry_run) { /* likewise: it may have missed another apply */
         api_refuse_submission(a->x, STATUS_NO_LEADER, "its copy of the configuration may be old; nothing was applied");
     } else if (a->count == 0 || dry_run) {
-        if (a->behind)
-            text_set(refused.reason, sizeof refused.reason, "this node is behind the leader; use another");
+        if (a->behind || a->leaderless)
+            text_set(refused.reason, sizeof refused.reason, "this node %s; use another",
+                     a->behind ? "is behind the leader" : "knows no leader");
         api_answer(a->x, 200, answer_body(a->applied->config_version, false, refused.reason, a->differences));
         a->differences = NULL;
     } else if (a->in.force[0] != '\0') {

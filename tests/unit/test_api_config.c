@@ -83,7 +83,7 @@ TEST(who_was_faster_is_named_and_how_far_it_went)
     assert_says(answer_text("fix"), "coordctl diff");
 }
 
-TEST(a_node_without_a_leader_cannot_say_that_nothing_differs)
+TEST(a_node_without_a_leader_applies_no_file)
 {
     struct json_t *body = json_make_object();
     char *same;
@@ -93,6 +93,7 @@ TEST(a_node_without_a_leader_cannot_say_that_nothing_differs)
     json_put_text(body, "yaml", answer_text("yaml"));
     same = json_print(body);
     assert_int_equal(call("POST", "/v1/config/apply?dry_run=1", same), 200);
+    assert_says(answer_text("refused"), "this node knows no leader");
     assert_int_equal(call("POST", "/v1/config/apply", same), 503);
     assert_says(answer_text("message"), "its copy of the configuration may be old");
     assert_int_equal(send_file("/v1/config/apply", SERVICE("app", "2MiB", "1", "5432"), ""), 503);
