@@ -89,12 +89,22 @@ static void seek_another_primary(struct api *api, struct trials *trials, const s
             continue;
         t = trial_create(trials, true);
         text_set(t->what, sizeof t->what,
-                 "%s: this file says primary: %s, and the server of %s (%s port %u) is a primary now", next->name,
-                 state_site_name(s, next->primary), state_site_name(s, is->site), is->host, is->port);
+                 "%s: this file says primary: %s, and the server of %s (%s port %u) is a primary now, so both would "
+                 "take writes",
+                 next->name, state_site_name(s, next->primary), state_site_name(s, is->site), is->host, is->port);
         api->hooks.try_place(api->hooks.ctx, api_self(api).id, is, true, on_tried, t);
     }
 }
 
+/* NULL: the service is new. */
+static const struct service *applied(const struct state *s, const struct service_config *next)
+{
+    service_id service = state_service(s, next->name);
+
+    return service != SERVICE_NONE ? &s->services[service] : NULL;
+}
+
+/* Only the first failure is told, and a person may then force the file. So a second primary comes before any login. */
 void api_trial(struct api *api, const struct services_config *config, api_trial_done done, void *ctx)
 {
     const struct state *s = api_state(api);
@@ -102,13 +112,15 @@ void api_trial(struct api *api, const struct services_config *config, api_trial_
 
     ASSERT(trials != NULL);
     *trials = (struct trials){ .open = 1, .done = done, .ctx = ctx };
-    for (unsigned i = 0; i < config->count; i++) {
-        const struct service_config *next = &config->services[i];
-        service_id service = state_service(s, next->name);
-        const struct service *svc = service != SERVICE_NONE ? &s->services[service] : NULL;
+    for (const struct service_config *next = config->services; next < config->services + config->count; next++) {
+        const struct service *svc = applied(s, next);
 
         if (svc == NULL || (svc->primary == SITE_NONE && svc->config.primary != next->primary))
             seek_another_primary(api, trials, next);
+    }
+    for (const struct service_config *next = config->services; next < config->services + config->count; next++) {
+        const struct service *svc = applied(s, next);
+
         for (unsigned j = 0; svc != NULL && j < next->site_count; j++) {
             const struct site_config *is = &next->sites[j];
             const struct site_config *was = service_config_site(&svc->config, is->site);

@@ -135,6 +135,20 @@ TEST(a_server_that_does_not_answer_at_its_new_place_keeps_the_old_one)
     assert_true(json_look_bool(answer, "applied"));
 }
 
+TEST(a_login_that_fails_hides_no_second_primary)
+{
+    api_fixture_begin(FIXTURE_READY);
+    assert_int_equal(
+        send_file("/v1/config/apply",
+                  SERVICE("app", "1MiB", "1",
+                          "5433") "  - { name: shop, profile: metro, mode: shadow, primary: site-b, sites: [ "
+                                  "{ site: site-a, postgres: { host: 127.10.1.2 } }, { site: site-b, postgres: { host: "
+                                  "127.10.2.2 } } ] }\\n",
+                  ""),
+        409);
+    assert_says(answer_text("message"), "shop: this file says primary: site-b");
+}
+
 #define AT_ONCE 20
 
 static void ask(int fd, const char *request)
