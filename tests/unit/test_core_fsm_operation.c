@@ -543,7 +543,8 @@ TEST_ON(a_primary_that_serves_is_left_only_by_a_switchover_or_by_force, struct c
 TEST_ON(in_shadow_a_primary_that_serves_is_moved_only_by_force, struct core *k)
 {
     core_app(k)->config.mode = MODE_SHADOW;
-    core_app(k)->views[A].verdict = VERDICT_UP;
+    assert_accepted(core_opinion(k, NODE_C, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_PATH), k);
+    assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DEGRADED); /* a witness may lack a path for days */
     assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
     core_expect_reason(k, "gate gap of app: the primary serves, and in shadow");
     core_lose_a(k);
