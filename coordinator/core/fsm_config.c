@@ -99,6 +99,17 @@ static bool drops_partner(const struct service *svc, const struct service_config
     return svc->partner.in_sync && service_config_site(next, svc->partner.site) == NULL;
 }
 
+/* In shadow no commit waits for a standby, and no old primary rejoins. So nothing has shown yet that none is left. */
+static bool leaves_shadow_without_standby(const struct state *s, const struct service *svc,
+                                          const struct service_config *next)
+{
+    for (unsigned i = 0; i < next->site_count; i++)
+        if (next->sites[i].site != svc->primary && standby_receives(s, svc, next->sites[i].site))
+            return false;
+    return svc->config.mode == MODE_SHADOW && next->mode != MODE_SHADOW && next->replication == REPLICATION_SYNC &&
+           svc->armed && !svc->paused && svc->primary != SITE_NONE;
+}
+
 /* NULL if the service's configuration may be replaced by `next` now (NULL: removed). Else why not. */
 static const char *change_refused(const struct state *s, const struct service *svc, const struct service_config *next)
 {
@@ -118,6 +129,9 @@ static const char *change_refused(const struct state *s, const struct service *s
     objection = first_lease_objection(s, svc, next, svc->armed, svc->paused);
     if (objection != NULL)
         return objection;
+    if (leaves_shadow_without_standby(s, svc, next))
+        return "no standby is seen to stream, so replication: sync would stop all writes: let one stream, or apply "
+               "this with replication: sync_degradable";
     if (misleads_teardown(svc, next))
         return "drill-isolated cannot change before its drill is torn down (coordctl drill status)";
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)

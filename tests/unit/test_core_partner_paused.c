@@ -52,3 +52,15 @@ TEST_ON(one_that_is_behind_does_not_take_its_place, struct core *k)
     assert_accepted(core_heard(k, NODE_B, false) && core_pass_in_log(k, 60000), k);
     assert_int_not_equal(promotion_candidate(&k->state, core_operation(k), &why), C);
 }
+
+TEST_ON(a_sync_service_leaves_shadow_only_with_a_standby, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    core_app(k)->config.mode = MODE_SHADOW;
+    core_app(k)->config.replication = config.replication = REPLICATION_SYNC;
+    assert_accepted(core_ready(k, B, false), k);
+    assert_refused(core_configure(k, &config), k);
+    core_expect_reason(k, "would stop all writes");
+    assert_accepted(core_ready(k, B, true) && core_configure(k, &config), k);
+}
