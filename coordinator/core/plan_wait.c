@@ -181,7 +181,8 @@ static void wait_for_proof(const struct state *s, const struct operation *op, st
         text_set(out->way_out, sizeof out->way_out, "wait, or coordctl abort %" PRIu64, op->id);
         return;
     }
-    if (service_vetoed(svc))
+    /* Once `gap` is forced, a fence that finds writes without a lease no longer stops the promotion. */
+    if (service_vetoed(svc) || (service_may_write_unleased(svc) && ((op->overrides >> GATE_GAP) & 1u) != 0))
         text_set(out->way_out, sizeof out->way_out,
                  "to keep the old primary's writes: coordctl abort %" PRIu64 "; to lose them, ", op->id);
     else if (state_member_slot(s, svc->lease.holder) < 0)
@@ -208,9 +209,10 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
     if (op->state == OPERATION_RUNNING && has_lost_its_partner(svc, op)) {
         out->what = phrase_of(PHRASE_WAIT_STANDBY, "%s", phrase_of(PHRASE_NO_PARTNER, "").facts);
         text_set(out->way_out, sizeof out->way_out,
-                 "coordctl abort %" PRIu64
+                 "%scoordctl abort %" PRIu64
                  "; then, to accept a loss: coordctl promote %s -s %s --force=gap --reason \"WHY\" --confirm %s",
-                 op->id, state_site_name(s, op->to), svc->config.name, svc->config.name);
+                 service_may_write_unleased(svc) ? "the old primary may still take writes; to keep them: " : "", op->id,
+                 state_site_name(s, op->to), svc->config.name, svc->config.name);
         return;
     }
     if (op->state == OPERATION_RUNNING && !promotion_has_proof(svc)) {

@@ -545,6 +545,7 @@ TEST_ON(a_strict_failover_that_cannot_go_on_does_not_ask_for_a_fence_first, stru
     assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
     plan_wait(&k->state, core_operation(k), &wait);
     assert_says(wait.way_out, "to accept a loss: coordctl promote site-b -s app --force=gap");
+    assert_says(wait.way_out, "may still take writes; to keep them: coordctl abort ");
 }
 
 /* The guard would go on waiting for it, and nobody would be told that writes hang. */

@@ -439,3 +439,12 @@ TEST_ON(a_loss_that_is_not_known_keeps_its_lower_bound, struct core *k)
     assert_int_equal(promotion_lost_bytes(op, &known), 7);
     assert_false(known);
 }
+
+TEST_ON(after_gap_only_an_abort_keeps_what_was_written_without_a_lease, struct core *k)
+{
+    struct plan_wait wait;
+
+    assert_accepted(core_renew(k, false) && core_start_promotion(k, B, 1u << GATE_GAP), k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(wait.way_out, "to keep the old primary's writes: coordctl abort ");
+}
