@@ -206,6 +206,8 @@ void api_trial(struct api *api, const struct services_config *config, api_trial_
 
 /* api_post.c: requests that become a command. */
 void api_promote(const struct api_call *c);
+/* What must be read before the command that forces the gates `no`, none of which is firm: each loss that it would allow. */
+struct sentence api_price_of_force(const struct state *s, const struct command_operation_start *start, uint32_t no);
 void api_takeover(const struct api_call *c);
 void api_run(const struct api_call *c);
 void api_rejoin(const struct api_call *c);

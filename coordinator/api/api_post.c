@@ -6,6 +6,7 @@
 #include "core/gates.h"
 #include "core/rival.h"
 #include "core/switchover.h"
+#include "core/verdict.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -24,23 +25,29 @@ static struct json_t *started_body(const struct state *s, const struct command_o
     return body;
 }
 
-/* What must be read before the command that forces the gates `no`, none of which is firm. */
-static struct sentence price_of_force(const struct state *s, const struct command_operation_start *start, uint32_t no)
+struct sentence api_price_of_force(const struct state *s, const struct command_operation_start *start, uint32_t no)
 {
     const struct service *svc = &s->services[start->service];
+    const char *primary = state_site_name(s, svc->primary);
     site_id rival = rival_besides(svc, start->to);
+    bool gap = ((no >> GATE_GAP) & 1u) != 0;
     struct sentence out = { "" };
 
     if (rival != SITE_NONE)
         text_set(out.text, sizeof out.text,
                  "only if PostgreSQL at %s is stopped, and its writes may be lost: ", state_site_name(s, rival));
-    else if (svc->views[start->to].rival || rival_may_be_newer(s, svc, start->to))
-        text_set(out.text, sizeof out.text, "to lose the writes that only %s has: ", state_site_name(s, svc->primary));
+    if (svc->views[start->to].rival || rival_may_be_newer(s, svc, start->to))
+        text_add(out.text, sizeof out.text, "to lose the writes that only %s has: ", primary);
     else if (((no >> GATE_STANDBY) & 1u) != 0)
-        text_set(out.text, sizeof out.text,
+        text_add(out.text, sizeof out.text,
                  "only if no newer server is left (all that was written since %s was the primary is lost): ",
                  state_site_name(s, start->to));
-    else if (start->kind == OPERATION_SWITCHOVER || ((no >> GATE_GAP) & 1u) != 0)
+    else if (svc->paused && svc->primary != SITE_NONE && !verdict_accuses_primary(svc) && verdict_seen_up(s, svc))
+        text_add(out.text, sizeof out.text, "coordctl resume first; or, to lose the last writes of %s: ", primary);
+    else if (gap && svc->primary != SITE_NONE && service_may_write_unleased(svc))
+        text_add(out.text, sizeof out.text,
+                 "to accept a loss of writes, also of all that %s took without a lease: ", primary);
+    else if (rival == SITE_NONE && (gap || start->kind == OPERATION_SWITCHOVER))
         text_set(out.text, sizeof out.text, "mend that; or, to accept a loss of writes: ");
     return out;
 }
@@ -72,7 +79,7 @@ static void override_command(const struct state *s, const struct command_operati
         text_set(out, capacity, "%s (nobody can override this)", gates_say(s, service, site, firm, s->now_ms).text);
     else
         text_set(out, capacity, "%scoordctl promote %s -s %s --force=%s --reason \"WHY\" --confirm %s",
-                 price_of_force(s, start, no).text, state_site_name(s, site), name,
+                 api_price_of_force(s, start, no).text, state_site_name(s, site), name,
                  gates_words(no | start->overrides).text, name);
 }
 
@@ -80,7 +87,7 @@ static void answer_gates(const struct state *s, struct http_exchange *x, const s
                          const char *message)
 {
     uint32_t no = gates_check(s, start->service, start->to, start->kind, start->overrides, s->now_ms);
-    char fix[400];
+    char fix[SENTENCE_TEXT_MAX_BYTES + 400];
     struct json_t *body;
 
     override_command(s, start, no, fix, sizeof fix);

@@ -200,3 +200,17 @@ TEST_ON(the_plan_says_which_step_a_lost_site_would_not_run, struct core *k)
     assert_same_steps(k, plan, core_operation(k));
     json_free(plan);
 }
+
+TEST_ON(the_price_of_force_names_each_loss, struct core *k)
+{
+    const struct command_operation_start start = { .service = APP, .kind = OPERATION_PROMOTE, .from = A, .to = B };
+
+    core_add_c(k);
+    assert_accepted(core_renew(k, false), k);
+    assert_says(api_price_of_force(&k->state, &start, 1u << GATE_GAP).text, "all that site-a took without a lease");
+    core_app(k)->views[C].rival = true;
+    assert_string_equal(
+        api_price_of_force(&k->state, &start, 1u << GATE_GAP | 1u << GATE_STANDBY).text,
+        "only if PostgreSQL at site-c is stopped, and its writes may be lost: only if no newer server is "
+        "left (all that was written since site-b was the primary is lost): ");
+}
