@@ -181,8 +181,9 @@ static void wait_for_proof(const struct state *s, const struct operation *op, st
         text_set(out->way_out, sizeof out->way_out, "wait, or coordctl abort %" PRIu64, op->id);
         return;
     }
-    /* Once `gap` is forced, a fence that finds writes without a lease no longer stops the promotion. */
-    if (service_vetoed(svc) || (service_may_write_unleased(svc) && ((op->overrides >> GATE_GAP) & 1u) != 0))
+    /* A fence that finds writes without a lease stops no promotion once `gap` is forced, nor that of a primary on a later timeline. */
+    if (service_vetoed(svc) ||
+        (service_may_write_unleased(svc) && (op->overrides & (1u << GATE_GAP | 1u << GATE_STANDBY)) != 0))
         text_set(out->way_out, sizeof out->way_out,
                  "to keep the old primary's writes: coordctl abort %" PRIu64 "; to lose them, ", op->id);
     else if (state_member_slot(s, svc->lease.holder) < 0)

@@ -448,3 +448,15 @@ TEST_ON(after_gap_only_an_abort_keeps_what_was_written_without_a_lease, struct c
     plan_wait(&k->state, core_operation(k), &wait);
     assert_says(wait.way_out, "to keep the old primary's writes: coordctl abort ");
 }
+
+TEST_ON(nor_does_reconnecting_keep_it_from_a_target_that_was_promoted_by_hand, struct core *k)
+{
+    struct plan_wait wait;
+
+    assert_accepted(core_renew(k, false), k);
+    core_lose_a(k);
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_STANDBY | 1u << GATE_READY), k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(wait.way_out, "to keep the old primary's writes: coordctl abort ");
+}
