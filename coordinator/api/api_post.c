@@ -42,8 +42,9 @@ struct sentence api_price_of_force(const struct state *s, const struct command_o
         text_add(out.text, sizeof out.text,
                  "only if no newer server is left (all that was written since %s was the primary is lost): ",
                  state_site_name(s, start->to));
-    else if (svc->paused && svc->primary != SITE_NONE && !verdict_accuses_primary(svc) && verdict_seen_up(s, svc))
-        text_add(out.text, sizeof out.text, "coordctl resume first; or, to lose the last writes of %s: ", primary);
+    else if (!service_enforced(svc) && verdict_serves(s, svc))
+        text_add(out.text, sizeof out.text,
+                 "to move without a switchover, which may lose the last writes of %s: ", primary);
     else if (gap && svc->primary != SITE_NONE && service_may_write_unleased(svc))
         text_add(out.text, sizeof out.text,
                  "to accept a loss of writes, also of all that %s took without a lease: ", primary);

@@ -309,8 +309,7 @@ static bool target_is_not_ready(const struct question *q)
 static bool target_may_lack_writes(const struct question *q)
 {
     bool returns = switchover_keeps_writes(q->svc, q->now_ms); /* a failover waits for it at the gate hold_down */
-    bool serves_in_shadow = q->svc->config.mode == MODE_SHADOW && q->svc->primary != SITE_NONE &&
-                            !verdict_accuses_primary(q->svc) && verdict_seen_up(q->s, q->svc);
+    bool serves_in_shadow = q->svc->config.mode == MODE_SHADOW && verdict_serves(q->s, q->svc);
     site_id rival = rival_besides(q->svc, q->target), open = rival_open_besides(q->s, q->svc, q->target);
 
     if (open != SITE_NONE) {

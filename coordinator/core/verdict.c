@@ -153,6 +153,12 @@ bool verdict_writes(const struct state *s, const struct service *svc)
     return count(s, &svc->views[svc->primary], svc->primary).written > 0;
 }
 
+bool verdict_serves(const struct state *s, const struct service *svc)
+{
+    return svc->primary != SITE_NONE && !verdict_accuses_primary(svc) && verdict_seen_up(s, svc) &&
+           !verdict_no_writes(s, svc);
+}
+
 bool verdict_seen_up(const struct state *s, const struct service *svc)
 {
     return count(s, &svc->views[svc->primary], svc->primary).up > 0;

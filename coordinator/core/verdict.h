@@ -26,6 +26,8 @@ bool verdict_commits_wait(const struct state *s, const struct service *svc);
 bool verdict_no_writes(const struct state *s, const struct service *svc);
 /* The primary acknowledges the writes of some node that is heard. The service must have a primary. */
 bool verdict_writes(const struct state *s, const struct service *svc);
+/* The service has a primary that is seen up, is not accused, and is not known to refuse writes. Its lease is not looked at. */
+bool verdict_serves(const struct state *s, const struct service *svc);
 /* A node that is heard says that the primary is up. */
 bool verdict_seen_up(const struct state *s, const struct service *svc);
 /* Some node that is heard can log in at the site's server. */

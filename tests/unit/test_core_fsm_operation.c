@@ -547,6 +547,7 @@ TEST_ON(in_shadow_a_primary_that_serves_is_moved_only_by_force, struct core *k)
     assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DEGRADED); /* a witness may lack a path for days */
     assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
     core_expect_reason(k, "gate gap of app: the primary serves, and in shadow");
-    core_lose_a(k);
+    for (unsigned i = 0; i < NODES_MAX; i++) /* it has started again as a standby */
+        core_app(k)->views[A].opinions[i].canary = CANARY_REFUSED;
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
 }
