@@ -63,4 +63,8 @@ TEST_ON(a_sync_service_leaves_shadow_only_with_a_standby, struct core *k)
     assert_refused(core_configure(k, &config), k);
     core_expect_reason(k, "would stop all writes");
     assert_accepted(core_ready(k, B, true) && core_configure(k, &config), k);
+    core_app(k)->config.mode = MODE_SHADOW;
+    assert_accepted(core_ready(k, B, false), k);
+    core_lose_a(k); /* coord is to start it again */
+    assert_accepted(core_configure(k, &config), k);
 }
