@@ -112,7 +112,7 @@ paths:
         "202": { description: started, content: { application/json: { schema: { $ref: "#/components/schemas/Started" } } } }
         "200": { description: "dry_run, or it is the primary already (operation is null)", content: { application/json: { schema: { $ref: "#/components/schemas/Started" } } } }
         "400": { $ref: "#/components/responses/Error" }
-        "409": { description: "a gate says no: Error with `gates`", content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } } }
+        "409": { description: "refused: Error, with `gates` if a gate says no", content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } } }
         "429": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
         "504": { $ref: "#/components/responses/Error" }
@@ -139,7 +139,7 @@ paths:
         "202": { description: started, content: { application/json: { schema: { $ref: "#/components/schemas/Started" } } } }
         "200": { description: "dry_run, or it is the primary already (operation is null)", content: { application/json: { schema: { $ref: "#/components/schemas/Started" } } } }
         "400": { $ref: "#/components/responses/Error" }
-        "409": { description: "the primary does not serve, or a gate says no: Error, with `gates`", content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } } }
+        "409": { description: "the primary does not serve, or a gate says no: Error, in the latter case with `gates`", content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } } }
         "429": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
         "504": { $ref: "#/components/responses/Error" }
