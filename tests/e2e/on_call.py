@@ -100,6 +100,7 @@ def a_service_in_shadow_moves_on_a_persons_word(stage: Stage) -> None:
     edit(lab.services_file, "mode: auto", "mode: shadow")
     reader.node.ctl_text("apply", "-f", str(lab.services_file))
     lab.until(lambda: reader.node.service()["lease"]["enforcement"] == "none", 30, "a lease that is not enforced")
+    stage.expect("in shadow there is no switchover" in stage.ctl_refused("site-c", "promote", "site-b"), "a primary that serves is not moved by a try")
     lab.with_nothing_under_way(lab.a.kill)
     reader.sees("mode is shadow")
     reader.node.ctl_text("promote", "site-b", "--no-wait")
