@@ -52,8 +52,8 @@ static bool is_zone(const char *text)
 static const struct shape shape_zone = { is_zone,
                                          "the id of a zone, 32 characters (023e105f4ecef8ad9ca31a8372d0c353)" };
 
-/* Any secret may be named as the token, and is sent as it is. So no other host gets it, although the secret may be listed for that host. With an '@' the real host
- * would not be the one at the URL's start. */
+/* A step may name any secret as its token, such as PostgreSQL's password. So a secret's `for` is not enough, and only Cloudflare gets it. With an '@' the real
+ * host would not be the one at the URL's start. */
 static bool is_endpoint(const char *text)
 {
     return shape_is_url(text) && strchr(text, '@') == NULL &&

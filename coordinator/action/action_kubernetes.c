@@ -53,8 +53,7 @@ static const struct field cluster_fields[] = {
     FIELD(cluster, manifests, "manifests", TEXT, .shape = &shape_path, .example = "/srv/manifests",
           .help = "A folder that only this host's administrator can write to. Steps may apply only what is in this "
                   "folder. Keep no secret in its YAML and JSON files: kubectl may quote them in an error, which enters "
-                  "the log. "
-                  "Left out: they may apply nothing."),
+                  "the log. Left out: they may apply nothing."),
 };
 static const struct record cluster_record = RECORD("cluster", cluster_fields);
 

@@ -129,7 +129,7 @@ static const char *change_refused(const struct state *s, const struct service *s
     objection = first_lease_objection(s, svc, next, svc->armed, svc->paused);
     if (objection != NULL)
         return objection;
-    if (leaves_shadow_without_standby(s, svc, next) && !is_lost(svc)) /* else there are no writes to stop */
+    if (leaves_shadow_without_standby(s, svc, next) && !is_lost(svc)) /* a lost primary has no writes to stop */
         return "no standby is seen to stream, so replication: sync would stop all writes: let one stream, or apply "
                "this with replication: sync_degradable";
     if (misleads_teardown(svc, next))
