@@ -279,6 +279,9 @@ void people_undo_edits(struct world_service *ws)
         for (unsigned i = 0; i < op->run_count; i++) /* no site can be added until it has ended */
             people_skip(ws, op->runs[i].name);
     ws->world->options.replication = world_service(ws)->config.replication; /* a change of it may be refused */
+    if (ws->world->options.replication == REPLICATION_SYNC && world_service(ws)->config.mode == MODE_SHADOW &&
+        sim_chance(ws->world->sim, 200000)) /* as the refusal advises while no standby streams */
+        ws->world->options.replication = REPLICATION_DEGRADABLE;
     ws->world->options.timing = world_service(ws)->config.timing;
     configure(ws);
 }
