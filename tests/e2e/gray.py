@@ -55,7 +55,7 @@ def a_new_primary_that_is_a_standby_again_before_its_first_write_is_told(stage: 
     lab, node, server = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-b")
     server.execute("ALTER SYSTEM SET default_transaction_read_only = on")
     server.execute("SELECT pg_reload_conf()")
-    lab.a.kill()
+    lab.with_nothing_under_way(lab.a.kill)
     lab.until(lambda: "coordctl skip" in node.service()["way_out"] and not server.in_recovery(), 60, "the move waits for its first write")
     server.stop()
     server.start_without_waiting("-c", "shared_preload_libraries=")
