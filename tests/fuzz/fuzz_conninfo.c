@@ -30,6 +30,13 @@ static void as_written(const char *text)
     pg_keywords_free(&k);
 }
 
+static void expect_parts(const struct pg_keywords *k, const struct pg_login *login)
+{
+    ASSERT(strcmp(value_of(k, "user"), login->user) == 0 && strcmp(value_of(k, "dbname"), login->dbname) == 0);
+    ASSERT(strcmp(value_of(k, "password"), login->password) == 0);
+    ASSERT(strcmp(value_of(k, "hostaddr"), "127.0.0.1") == 0 && strcmp(value_of(k, "port"), "5432") == 0);
+}
+
 static void of_parts(struct fuzz_input *in)
 {
     char *user = fuzz_line(in), *dbname = fuzz_line(in), *password = fuzz_line(in);
@@ -41,11 +48,13 @@ static void of_parts(struct fuzz_input *in)
     struct pg_keywords k;
 
     if (user[0] != '\0' && pg_conninfo_format(out, sizeof out, &login, &err) == STATUS_OK) {
-        if (pg_keywords_parse(&k, out, NULL, &err) != STATUS_OK)
+        /* A server's error would quote such a name, and so it is refused. */
+        bool holds_a_password = strstr(user, "password=") != NULL || strstr(dbname, "password=") != NULL;
+
+        if (pg_keywords_parse(&k, out, NULL, &err) != (holds_a_password ? STATUS_INVALID : STATUS_OK))
             check_failed(out, __FILE__, __LINE__);
-        ASSERT(strcmp(value_of(&k, "user"), user) == 0 && strcmp(value_of(&k, "dbname"), dbname) == 0);
-        ASSERT(strcmp(value_of(&k, "password"), password) == 0 && strcmp(value_of(&k, "hostaddr"), "127.0.0.1") == 0);
-        ASSERT(strcmp(value_of(&k, "port"), "5432") == 0);
+        if (!holds_a_password)
+            expect_parts(&k, &login);
         pg_keywords_free(&k);
     }
     free(user);
