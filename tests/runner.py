@@ -88,12 +88,6 @@ def run_hostile_member(seconds: int) -> Result:
     return Result(passed=1) if ended == 0 else Result(failed=["fuzz: hostile member"])
 
 
-def build_fuzz_programs() -> Result:
-    """No other kind compiles them, so a changed header would break them unnoticed."""
-    build(SOURCE, "fuzz", ("fuzz",))
-    return Result(passed=1)
-
-
 def run_kube() -> Result:
     """Runs the tests that otherwise use a fake Kubernetes against the real one."""
     subprocess.run([str(SOURCE / "packaging/install-deps"), "kube"], check=True)
@@ -168,11 +162,11 @@ KINDS: dict[str, Callable[[], Result]] = {
     "on-call": lambda: run_scenarios("on-call"),
     "fuzz": lambda: fuzzing.run(FUZZ_S).plus(run_hostile_member(FUZZ_S)),
     "fuzz-short": lambda: fuzzing.run(FUZZ_SHORT_S),
-    "fuzz-build": build_fuzz_programs,
+    "fuzz-kept": lambda: fuzzing.run(0),  # no other kind runs these programs, so a change would break them unnoticed
 }
 DEFAULT = ("e2e", "unit", "integration", "sim", "tidy", *(() if real_kubernetes.missing() else ("kube",)))
 WAITING = ("e2e", "on-call", "unit", "integration")  # these share the machine, so the last tests of one kind do not run alone
-COMPUTING = ("sim", "tidy", "fuzz-build")  # these do not depend on timing, so they can run while the others wait
+COMPUTING = ("sim", "tidy", "fuzz-kept")  # these do not depend on timing, so they can run while the others wait
 
 
 def run_kinds(kinds: dict[str, Callable[[], Result]]) -> Result:

@@ -54,7 +54,7 @@ def run_target(built: Path, target: str, seconds: int) -> Row:
     for path in (grown, findings):
         path.mkdir(parents=True, exist_ok=True)
     program, words = built / "tests" / f"fuzz_{target}", HERE / "dict" / f"{target}.dict"
-    command = [str(program), f"-max_total_time={seconds}", "-print_final_stats=1", *LIMITS, f"-artifact_prefix={findings}/{target}-"]
+    command = [str(program), f"-max_total_time={seconds}" if seconds else "-runs=0", "-print_final_stats=1", *LIMITS, f"-artifact_prefix={findings}/{target}-"]
     command += [f"-dict={words}"] if words.exists() else []
     command += [str(grown), *([str(kept)] if kept.exists() else [])]
     with tempfile.TemporaryDirectory(prefix="coord-fuzz-") as folder:
@@ -121,7 +121,7 @@ def run(seconds: int, only: list[str] | None = None, keeping: bool = False) -> R
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="tests/fuzz/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seconds", type=int, default=60, help="for each target (default 60)")
+    parser.add_argument("--seconds", type=int, default=60, help="for each target (default 60); 0: only the inputs that are kept")
     parser.add_argument("--keep", action="store_true", help="put the inputs worth keeping into tests/fuzz/corpus")
     parser.add_argument("targets", nargs="*", metavar="TARGET")
     options = parser.parse_args()
