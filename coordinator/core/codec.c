@@ -99,6 +99,13 @@ void codec_i64(struct codec *c, int64_t *field)
         writer_i64(&c->w, *field);
 }
 
+void codec_time(struct codec *c, int64_t *ms)
+{
+    codec_i64(c, ms);
+    if (*ms < 0 || *ms > TIME_MS_MAX)
+        codec_refuse(c);
+}
+
 void codec_bool(struct codec *c, bool *field)
 {
     if (c->reading)
@@ -301,7 +308,7 @@ void codec_told(struct codec *c, struct told *told)
 {
     codec_u64(c, &told->outage);
     codec_u64(c, &told->question);
-    codec_i64(c, &told->at_ms);
+    codec_time(c, &told->at_ms);
     codec_u32(c, &told->count);
     CODEC_ENUM(c, &told->notice, NOTICE_COUNT);
 }

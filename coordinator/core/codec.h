@@ -35,6 +35,9 @@ void codec_u16(struct codec *c, uint16_t *field);
 void codec_u32(struct codec *c, uint32_t *field);
 void codec_u64(struct codec *c, uint64_t *field);
 void codec_i64(struct codec *c, int64_t *field);
+/* From 0 to TIME_MS_MAX, so that neither a difference of two times nor a time and a period overflows. */
+#define TIME_MS_MAX (INT64_MAX / 2)
+void codec_time(struct codec *c, int64_t *ms);
 void codec_bool(struct codec *c, bool *field);
 /* A number that must stand here; anything else is refused. */
 void codec_constant8(struct codec *c, uint8_t value);

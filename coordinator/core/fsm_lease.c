@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "base/check.h"
 #include "base/text.h"
 #include "core/first_lease.h"
 #include "core/gates.h"
@@ -454,6 +455,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     for (unsigned i = 0; i < op->run_count; i++)
         mark_seen(&svc->mark, op->runs[i].position.timeline);
     mark_see_abandoned(&svc->mark, &s->abandoned);
+    ASSERT(operation_candidate(op, in->site) != NULL);
     target = &operation_candidate(op, in->site)->position;
     mark_promoted(&svc->mark, target->timeline, target->guard_lsn != 0 ? target->guard_lsn : target->replayed_lsn);
     op->promoted_ms = s->now_ms;

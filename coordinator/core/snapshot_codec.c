@@ -14,11 +14,11 @@
 #define SNAPSHOT_MAGIC 0x53524f43u /* "CORS" */
 #define SNAPSHOT_HEAD_BYTES 16u
 
-/* A time with bounds, so that adding a period to it cannot overflow. */
-static void visit_time(struct codec *c, int64_t *ms)
+/* INT64_MAX is a time that never comes, and nothing is added to it. */
+static void visit_time_or_never(struct codec *c, int64_t *ms)
 {
     codec_i64(c, ms);
-    if (*ms < 0 || *ms > INT64_MAX / 2)
+    if (*ms < 0 || (*ms > TIME_MS_MAX && *ms != INT64_MAX))
         codec_refuse(c);
 }
 
@@ -98,17 +98,17 @@ static void visit_view(struct codec *c, struct site_view *v)
     }
     CODEC_ENUM(c, &v->verdict, VERDICT_COUNT);
     codec_mask8(c, &v->evidence, EVIDENCE_KIND_COUNT);
-    visit_time(c, &v->verdict_ms);
-    visit_time(c, &v->unreceived_ms);
-    visit_time(c, &v->aborted_ms);
-    visit_time(c, &v->switched_ms);
+    codec_time(c, &v->verdict_ms);
+    codec_time(c, &v->unreceived_ms);
+    codec_time(c, &v->aborted_ms);
+    codec_time(c, &v->switched_ms);
     codec_bool(c, &v->behind);
     codec_bool(c, &v->left_behind);
     codec_bool(c, &v->rival);
     codec_bool(c, &v->stands_in);
     codec_u64(c, &v->forgotten_epoch);
     codec_bool(c, &v->closed_for_good);
-    codec_i64(c, &v->rejoin_until_ms);
+    codec_time(c, &v->rejoin_until_ms);
     codec_u64(c, &v->unseen_version);
     codec_u32(c, &v->led_in);
 }
@@ -118,15 +118,15 @@ static void visit_run(struct codec *c, struct step_run *run)
     CODEC_ENUM(c, &run->step, STEP_COUNT);
     codec_text(c, run->name, sizeof(run->name));
     codec_count(c, &run->takeover, STEP_PLACES - 1);
-    codec_site_or_none(c, &run->site);
+    codec_site(c, &run->site);
     CODEC_ENUM(c, &run->state, RUN_STATE_COUNT);
     codec_u32(c, &run->attempt);
     codec_u32(c, &run->mended);
     codec_u64(c, &run->node);
     codec_u64(c, &run->epoch);
-    codec_i64(c, &run->assigned_ms);
-    codec_i64(c, &run->ended_ms);
-    codec_i64(c, &run->retry_after_ms);
+    codec_time(c, &run->assigned_ms);
+    codec_time(c, &run->ended_ms);
+    visit_time_or_never(c, &run->retry_after_ms);
     codec_text(c, run->detail.facts, PHRASE_MAX_BYTES);
     codec_text(c, run->output, sizeof(run->output));
     codec_position(c, &run->position);
@@ -141,21 +141,21 @@ static void visit_operation(struct codec *c, struct operation *op)
     CODEC_ENUM(c, &op->state, OPERATION_STATE_COUNT);
     codec_service(c, &op->service);
     codec_site_or_none(c, &op->from);
-    codec_site_or_none(c, &op->to);
+    codec_site(c, &op->to);
     codec_u64(c, &op->old_epoch);
     codec_u64(c, &op->new_epoch);
     CODEC_ENUM(c, &op->certificate, CERTIFICATE_KIND_COUNT);
     codec_bool(c, &op->synchronous);
     codec_bool(c, &op->unleased);
     codec_bool(c, &op->wrote_on);
-    codec_i64(c, &op->detected_ms);
-    codec_i64(c, &op->renewed_ms);
-    visit_time(c, &op->started_ms);
-    codec_i64(c, &op->certified_ms);
-    codec_i64(c, &op->promoted_ms);
-    visit_time(c, &op->ended_ms);
+    codec_time(c, &op->detected_ms);
+    codec_time(c, &op->renewed_ms);
+    codec_time(c, &op->started_ms);
+    codec_time(c, &op->certified_ms);
+    codec_time(c, &op->promoted_ms);
+    codec_time(c, &op->ended_ms);
     for (unsigned i = 0; i < FOLLOWED_COUNT; i++)
-        codec_i64(c, &op->followed_ms[i]);
+        codec_time(c, &op->followed_ms[i]);
     codec_text(c, op->who, sizeof(op->who));
     codec_text(c, op->reason, sizeof(op->reason));
     codec_text(c, op->runbook, sizeof(op->runbook));
@@ -184,10 +184,10 @@ static void visit_drill(struct codec *c, struct drill *d)
     codec_u64(c, &d->clone_node);
     codec_count(c, &d->undone_count, DRILL_RETURNS_MAX);
     codec_u64(c, &d->operation);
-    codec_i64(c, &d->started_ms);
-    codec_i64(c, &d->phase_ms);
-    codec_i64(c, &d->ended_ms);
-    codec_i64(c, &d->due_ms);
+    codec_time(c, &d->started_ms);
+    codec_time(c, &d->phase_ms);
+    codec_time(c, &d->ended_ms);
+    visit_time_or_never(c, &d->due_ms);
     codec_text(c, d->who, sizeof(d->who));
     codec_text(c, d->reason, sizeof(d->reason));
     codec_text(c, d->detail.facts, PHRASE_MAX_BYTES);
@@ -196,13 +196,13 @@ static void visit_drill(struct codec *c, struct drill *d)
 static void visit_schedule(struct codec *c, struct schedule *schedule)
 {
     for (unsigned i = 0; i < SCHEDULE_ROWS; i++) {
-        visit_time(c, &schedule->since_ms[i]);
-        visit_time(c, &schedule->planned_ms[i]);
+        codec_time(c, &schedule->since_ms[i]);
+        codec_time(c, &schedule->planned_ms[i]);
     }
-    visit_time(c, &schedule->alarmed_ms);
-    visit_time(c, &schedule->failover_ms);
-    visit_time(c, &schedule->checked_ms);
-    visit_time(c, &schedule->low_since_ms);
+    codec_time(c, &schedule->alarmed_ms);
+    codec_time(c, &schedule->failover_ms);
+    codec_time(c, &schedule->checked_ms);
+    codec_time(c, &schedule->low_since_ms);
     codec_count(c, &schedule->finding_count, RUNS_MAX);
     codec_count(c, &schedule->scored_count, RUNS_MAX);
     for (unsigned i = 0; i < FINDINGS_KEPT; i++)
@@ -214,8 +214,8 @@ static void visit_outage(struct codec *c, struct outage *outage)
     codec_u64(c, &outage->id);
     if (outage->id == 0)
         codec_refuse(c); /* id 0 is written as "absent" */
-    codec_i64(c, &outage->began_ms);
-    codec_i64(c, &outage->ended_ms);
+    codec_time(c, &outage->began_ms);
+    codec_time(c, &outage->ended_ms);
     for (unsigned i = 0; i < NOTIFY_MAX; i++) {
         codec_told(c, &outage->told[i]);
         codec_u32(c, &outage->untold_ms[i]);
@@ -242,12 +242,12 @@ static void visit_service(struct codec *c, struct service *svc)
     codec_text(c, svc->configured_by, sizeof(svc->configured_by));
     codec_bool(c, &svc->armed);
     codec_bool(c, &svc->paused);
-    visit_time(c, &svc->paused_until_ms);
-    visit_time(c, &svc->enforced_ms);
-    visit_time(c, &svc->restored_ms);
+    codec_time(c, &svc->paused_until_ms);
+    codec_time(c, &svc->enforced_ms);
+    codec_time(c, &svc->restored_ms);
     for (unsigned i = 0; i < TRAIL_COUNT; i++)
         codec_u64(c, &svc->trail.lsns[i]);
-    visit_time(c, &svc->trail.newest_ms);
+    codec_time(c, &svc->trail.newest_ms);
     codec_text(c, svc->paused_why.facts, PHRASE_MAX_BYTES);
     codec_u64(c, &svc->enforced_index);
     codec_u64(c, &svc->glass_index);
@@ -260,9 +260,9 @@ static void visit_service(struct codec *c, struct service *svc)
     codec_u64(c, &svc->mark.instance);
     visit_partner(c, &svc->partner);
     visit_lease(c, &svc->lease);
-    visit_time(c, &svc->renewed_ms);
-    visit_time(c, &svc->written_ms);
-    visit_time(c, &svc->returned_ms);
+    codec_time(c, &svc->renewed_ms);
+    codec_time(c, &svc->written_ms);
+    codec_time(c, &svc->returned_ms);
     visit_proof(c, &svc->proof);
     for (unsigned i = 0; !c->reading && i < SITES_MAX; i++)
         views |= view_is_set(&svc->views[i]) ? UINT64_C(1) << i : 0;
@@ -278,11 +278,11 @@ static void visit_service(struct codec *c, struct service *svc)
     if (codec_present(c, svc->earlier_drill.id != 0))
         visit_drill(c, &svc->earlier_drill);
     for (unsigned i = 0; i < DRILL_MODE_COUNT; i++)
-        visit_time(c, &svc->drill_passed_ms[i]);
+        codec_time(c, &svc->drill_passed_ms[i]);
     visit_schedule(c, &svc->schedule);
-    visit_time(c, &svc->last_failover_ms);
+    codec_time(c, &svc->last_failover_ms);
     codec_mask32(c, &svc->gates_noted, GATE_COUNT);
-    visit_time(c, &svc->outage.unusable_ms);
+    codec_time(c, &svc->outage.unusable_ms);
     codec_u64(c, &svc->outage.began_lsn);
     if (codec_present(c, svc->outage.id != 0))
         visit_outage(c, &svc->outage);
@@ -316,7 +316,7 @@ static void visit_services(struct codec *c, struct state *s)
 static void visit_event(struct codec *c, struct event *e)
 {
     codec_u64(c, &e->index);
-    codec_i64(c, &e->at_ms);
+    codec_time(c, &e->at_ms);
     CODEC_ENUM(c, &e->fact, FACT_COUNT);
     codec_service_or_none(c, &e->service);
     codec_site_or_none(c, &e->site);
@@ -347,17 +347,17 @@ static void visit_state(struct codec *c, struct state *s)
     uint64_t incidents = 0;
 
     codec_u64(c, &s->applied_index);
-    visit_time(c, &s->now_ms);
+    codec_time(c, &s->now_ms);
     codec_u64(c, &s->cluster_id);
     codec_u8(c, &s->cluster_version);
     codec_u64(c, &s->generation);
     codec_u64(c, &s->generation_index);
     codec_u64(c, &s->quorum_term);
     codec_u64(c, &s->quorum_index);
-    codec_i64(c, &s->quorum_ms);
+    codec_time(c, &s->quorum_ms);
     codec_u64(c, &s->next_member_id);
     codec_u64(c, &s->lead_wanted);
-    codec_i64(c, &s->lead_wanted_ms);
+    codec_time(c, &s->lead_wanted_ms);
     codec_u32(c, &s->election_ms);
     codec_u32(c, &s->drift_ppm);
     codec_u64(c, &s->epoch_counter);

@@ -233,7 +233,8 @@ node_id state_promiser_heard(const struct state *s, const struct service *svc)
     return 0;
 }
 
-bool state_names_are_plain(const struct state *s)
+/* Names go unescaped into headers, metrics and JSON. */
+static bool names_are_plain(const struct state *s)
 {
     bool plain = true;
 
@@ -328,4 +329,28 @@ enum status state_check(const struct state *s, struct error *err)
             return err == NULL ? STATUS_FAILED : err->status;
     }
     return STATUS_OK;
+}
+
+/* A site may be SITE_NONE in the format, but in these cases it is used as an index. Only a runbook can run before there is a primary. */
+static bool indexes_fit(const struct service *svc, service_id service)
+{
+    const struct operation *op = &svc->operation;
+    bool needs_primary = op->id != 0 && op->kind != OPERATION_RUNBOOK;
+
+    return (op->id == 0 || op->service == service) && (op->from != SITE_NONE || !needs_primary) &&
+           (svc->primary != SITE_NONE || (!needs_primary && svc->lease.state == LEASE_NONE)) &&
+           (svc->partner.site != SITE_NONE || !svc->partner.in_sync);
+}
+
+bool state_is_sound(const struct state *s)
+{
+    struct error err = ERROR_NONE;
+
+    for (service_id i = 0; i < s->service_end; i++) {
+        const struct service *svc = &s->services[i];
+
+        if (svc->present && (record_wrong(&service_record, &svc->config) != NULL || !indexes_fit(svc, i)))
+            return false;
+    }
+    return names_are_plain(s) && state_check(s, &err) == STATUS_OK;
 }

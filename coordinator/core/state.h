@@ -159,8 +159,8 @@ void state_init_zeroed(struct state *s);
 
 /* OK, or FAILED with the invariant that does not hold. */
 enum status state_check(const struct state *s, struct error *err);
-/* Names go unescaped into headers, metrics and JSON. The commands that bring one check it, but a snapshot may hold any bytes. */
-bool state_names_are_plain(const struct state *s);
+/* Also what is checked of a command before it enters the state. A leader's snapshot has passed no such check, and may hold any bytes. */
+bool state_is_sound(const struct state *s);
 
 /* More grants than one generation can have made, so that the next generation's epochs are above all of them. */
 #define GENERATION_EPOCHS 1000000u

@@ -139,11 +139,9 @@ static const char *objection(void *ctx, uint64_t index, const uint8_t *bytes, si
     const struct node *n = ctx;
     struct error err = ERROR_NONE;
     struct state *s = decode(bytes, length, &err);
-    bool sound = s != NULL && state_check(s, &err) == STATUS_OK && state_names_are_plain(s);
+    bool sound = s != NULL && state_is_sound(s);
     const char *why = "its snapshot holds no state that this coordd can read";
 
-    for (unsigned i = 0; sound && i < s->service_end; i++)
-        sound = !s->services[i].present || record_wrong(&service_record, &s->services[i].config) == NULL;
     if (sound && n->config.recovery.generation != 0 && s->generation > n->config.recovery.generation)
         why = "its snapshot is of a generation that has not begun";
     else if (sound && s->applied_index > index)

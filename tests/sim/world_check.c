@@ -20,6 +20,7 @@ static uint64_t digest_of(const struct state *s, const uint8_t *outcome, size_t 
 
     if (s->applied_index % DIGEST_EVERY == 0) {
         ASSERT(snapshot_encode(s, encoded, sizeof encoded, &used) == STATUS_OK);
+        ASSERT(state_is_sound(s)); /* or no follower would take the snapshot */
         crc = crc32c(crc, encoded, used);
     }
     return (uint64_t)crc | UINT64_C(1) << 32;

@@ -146,7 +146,7 @@ static void full_service(struct service *svc)
         svc->views[i].unreceived_ms = INT64_MAX / 2;
         svc->views[i].aborted_ms = svc->views[i].switched_ms = INT64_MAX / 2;
         svc->views[i].behind = svc->views[i].closed_for_good = true;
-        svc->views[i].rejoin_until_ms = INT64_MAX;
+        svc->views[i].rejoin_until_ms = INT64_MAX / 2;
         svc->views[i].unseen_version = UINT64_MAX;
         svc->views[i].led_in = UINT32_MAX;
         for (unsigned k = 0; k < NODES_MAX; k++)

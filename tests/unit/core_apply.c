@@ -89,7 +89,7 @@ bool core_apply(struct core *k)
     fsm_apply(&k->state, k->state.applied_index + 1, &k->command, &k->outcome);
     if (state_check(&k->state, &err) != STATUS_OK)
         fail_msg("%s breaks an invariant: %s", command_word(k->command.kind), err.text);
-    assert_true(state_names_are_plain(&k->state)); /* or an honest snapshot would be refused */
+    assert_true(state_is_sound(&k->state)); /* or an honest snapshot would be refused */
     keep_entry(k);
     expect_facts(k);
     if (k->outcome.status == STATUS_OK)

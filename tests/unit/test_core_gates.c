@@ -343,10 +343,10 @@ TEST_ON(slow_probes_after_a_resume_are_counted_from_the_first_second_of_a_silenc
 
 TEST_ON(patience_does_not_overflow, struct core *k)
 {
-    core_app(k)->config.timing.hold_down_ms = UINT32_MAX;
-    core_app(k)->config.timing.local_grace_ms = UINT32_MAX;
     for (node_id n = NODE_A; n <= NODE_C; n++)
         assert_accepted(core_opinion(k, n, A, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
+    core_app(k)->config.timing.hold_down_ms = UINT32_MAX;
+    core_app(k)->config.timing.local_grace_ms = UINT32_MAX;
     core_pass(k, INT64_C(4294967294));
     assert_int_equal(automatic(k, B), BIT(GATE_HOLD_DOWN));
     core_pass(k, 1);

@@ -391,8 +391,57 @@ TEST_ON(a_line_end_is_found_in_the_name_of_a_site_a_member_a_step_or_a_runbook, 
         char first = names[i][0];
 
         names[i][0] = '\n';
-        assert_false(state_names_are_plain(&k->state));
+        assert_false(state_is_sound(&k->state));
         names[i][0] = first;
-        assert_true(state_names_are_plain(&k->state));
+        assert_true(state_is_sound(&k->state));
     }
+}
+
+/* Writes `wrong` into a member of a sound state, which `is_taken` must then refuse. */
+#define EXPECT_REFUSED(is_taken, member, wrong)                                                                        \
+    do {                                                                                                               \
+        __typeof__(member) was = (member);                                                                             \
+        assert_true(is_taken(&k->state));                                                                              \
+        (member) = (wrong);                                                                                            \
+        assert_false(is_taken(&k->state));                                                                             \
+        (member) = was;                                                                                                \
+    } while (0)
+
+static bool has_a_snapshot(const struct state *s)
+{
+    static uint8_t bytes[SNAPSHOT_MAX_BYTES];
+    size_t length;
+
+    return snapshot_encode(s, bytes, sizeof bytes, &length) == STATUS_OK;
+}
+
+TEST_ON(a_false_leader_cannot_send_an_index_that_points_outside_the_state, struct core *k)
+{
+    struct service *svc = core_app(k);
+
+    svc->lease.site = svc->primary = SITE_NONE;
+    assert_false(state_is_sound(&k->state));
+    svc->lease.site = svc->primary = A;
+    svc->partner.site = SITE_NONE;
+    EXPECT_REFUSED(state_is_sound, svc->partner.in_sync, true);
+    core_begin_failover(k);
+    EXPECT_REFUSED(state_is_sound, svc->operation.service, 1);
+    EXPECT_REFUSED(state_is_sound, svc->operation.from, SITE_NONE);
+    EXPECT_REFUSED(has_a_snapshot, svc->operation.to, SITE_NONE);
+    EXPECT_REFUSED(has_a_snapshot, svc->operation.runs[0].site, SITE_NONE);
+    svc->lease.state = LEASE_NONE;
+    svc->lease.promises_ended_index = 0;
+    EXPECT_REFUSED(state_is_sound, svc->primary, SITE_NONE);
+}
+
+TEST_ON(nor_a_time_with_which_sums_overflow, struct core *k)
+{
+    struct step_run *run = &core_operation(k)->runs[0];
+
+    core_begin_failover(k);
+    run->retry_after_ms = RUN_HELD_MS;
+    EXPECT_REFUSED(has_a_snapshot, run->retry_after_ms, RUN_HELD_MS - 1);
+    EXPECT_REFUSED(has_a_snapshot, run->retry_after_ms, -1);
+    EXPECT_REFUSED(has_a_snapshot, run->assigned_ms, -1);
+    EXPECT_REFUSED(has_a_snapshot, run->assigned_ms, INT64_MAX);
 }
