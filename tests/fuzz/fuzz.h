@@ -79,6 +79,16 @@ static inline char *fuzz_line(struct fuzz_input *in)
     return fuzz_text(begin, size);
 }
 
+/* Nearly every field is a small number or a set of bits, and an input of another length is seldom read. */
+static inline size_t fuzz_nudge(uint8_t *bytes, size_t size, unsigned seed)
+{
+    static const uint8_t values[] = { 0, 1, 2, 3, 4, 7, 0x80, 0xff };
+    uint8_t *byte = &bytes[seed / 16 % size];
+
+    *byte = seed % 16 < sizeof values ? values[seed % 16] : (uint8_t)(*byte + (seed % 2 == 0 ? 1 : -1));
+    return size;
+}
+
 /* For a parser that opens its file: one in memory, and its path. Gives a descriptor: close() it. */
 static inline int fuzz_file(const uint8_t *data, size_t size, char path[64])
 {

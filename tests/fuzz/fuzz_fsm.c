@@ -4,39 +4,15 @@
 #include <stdbool.h>
 
 #include "core/fsm.h"
-#include "core/gates.h"
-#include "core/leader.h"
-#include "core/plan.h"
-#include "core/version.h"
 #include "tests/copy_state.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/fuzz/states.h"
 
-#define COMMANDS_MAX 128
 #define LOG_MAX_BYTES (64 * 1024)
-
-struct frame {
-    const uint8_t *bytes;
-    size_t size;
-};
 
 static struct state state, other;
 static const struct state nothing;
 static uint8_t snapshots[2][SNAPSHOT_MAX_BYTES];
-
-static size_t frames_of(const uint8_t *data, size_t size, struct frame *out)
-{
-    struct fuzz_input in = { data, size };
-    size_t count = 0;
-
-    while (in.left > 0 && count < COMMANDS_MAX) {
-        size_t length = fuzz_u8(&in);
-
-        length |= (size_t)fuzz_u8(&in) << 8;
-        out[count].bytes = fuzz_bytes(&in, &length);
-        out[count++].size = length;
-    }
-    return count;
-}
 
 /* As bytes of a snapshot: the structs themselves have padding. */
 static bool same(const struct state *a, const struct state *b)
@@ -71,45 +47,9 @@ static void apply(const struct command *c, bool compare)
     ASSERT(same(&other, &state));
 }
 
-/* This program cannot read the snapshot of a newer cluster, and must not. */
-static bool leaves_us_behind(const struct command *c)
+static void apply_proposed(const struct command *c)
 {
-    return c->kind == COMMAND_CLUSTER_VERSION && c->cluster_version.version > program_version;
-}
-
-static void read_all(void)
-{
-    for (service_id i = 0; i < state.service_end; i++) {
-        struct plan_wait wait;
-
-        if (!state.services[i].present)
-            continue;
-        plan_wait(&state, &state.services[i].operation, &wait);
-        for (site_id site = 0; site < SITES_MAX; site++)
-            (void)gates_say(&state, i, site, gates_check(&state, i, site, OPERATION_FAILOVER, 0, state.now_ms),
-                            state.now_ms);
-    }
-    for (uint64_t n = state.events.last_number; event_get(&state, n) != NULL && n + 8 > state.events.last_number; n--)
-        (void)event_say(&state, event_get(&state, n), NULL, NULL);
-}
-
-/* A state that crashed its leader would crash one node after the other. */
-static void lead(void)
-{
-    static struct leader leader;
-    static struct command c;
-    unsigned slot;
-
-    leader_init(&leader, state.members[0].id, 250, 10);
-    leader_begin(&leader, 1, false, 0);
-    for (unsigned i = 0; i < NODES_MAX; i++)
-        leader_heard(&leader, &state, state.members[i].id, true);
-    leader_tick(&leader, &state, 10000);
-    for (int turn = 0; turn < 8 && leader_next(&leader, &state, state.now_ms, &c, &slot); turn++) {
-        apply(&c, false);
-        leader_proposed_done(&leader, slot);
-        leader_applied(&leader, &state);
-    }
+    apply(c, false);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -122,14 +62,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     copy_state(&state, &nothing);
     state_init_zeroed(&state);
     for (size_t i = 0; i < count; i++)
-        if (command_decode(&c, frames[i].bytes, frames[i].size, &err) == STATUS_OK && !leaves_us_behind(&c))
+        if (frame_command(&frames[i], &c))
             apply(&c, i + 1 == count);
     ASSERT(snapshot_encode(&state, snapshots[0], sizeof snapshots[0], &length) == STATUS_OK);
     copy_state(&other, &nothing);
     ASSERT(snapshot_decode(&other, snapshots[0], length, &err) == STATUS_OK);
-    ASSERT(same(&other, &state));
-    read_all();
-    lead();
+    ASSERT(same(&other, &state) && state_is_sound(&other));
+    states_read(&state);
+    states_lead(&state, apply_proposed);
     return 0;
 }
 
@@ -142,16 +82,6 @@ static size_t put(uint8_t *out, size_t used, size_t capacity, const uint8_t *byt
     if (size > 0)
         memcpy(out + used + 2, bytes, size);
     return used + 2 + size;
-}
-
-/* Nearly every field is a small number or a set of bits, and a command of another length is seldom read. */
-static size_t nudge(uint8_t *bytes, size_t size, unsigned seed)
-{
-    static const uint8_t values[] = { 0, 1, 2, 3, 4, 7, 0x80, 0xff };
-    uint8_t *byte = &bytes[seed / 16 % size];
-
-    *byte = seed % 16 < sizeof values ? values[seed % 16] : (uint8_t)(*byte + (seed % 2 == 0 ? 1 : -1));
-    return size;
 }
 
 /* Mutates within one command, or leaves out, doubles or moves a whole one: bytes alone would only ever break the framing. */
@@ -176,7 +106,7 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsi
                 memcpy(one, f->bytes, length);
             length = what == 4 || length == 0
                          ? LLVMFuzzerMutate(one, length, length + 64 < sizeof one ? length + 64 : sizeof one)
-                         : nudge(one, length, seed / 65536);
+                         : fuzz_nudge(one, length, seed / 65536);
             used = put(out, used, capacity, one, length);
             continue;
         }

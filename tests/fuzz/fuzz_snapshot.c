@@ -1,59 +1,100 @@
 /* core: a snapshot. The input is its body: head and checksum are made right here, since no fuzzer finds a checksum. A state that is read
- * is written and read again as the same, and can be looked at and applied to, whatever stands in it. */
+ * is written and read again as the same. One that a node would take from its leader can be shown and led, whatever stands in it: the thief of a node's key
+ * can send any. */
+#include <inttypes.h>
+#include <setjmp.h>
+
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/text.h"
 #include "core/fsm.h"
-#include "core/gates.h"
+#include "tests/copy_state.h"
+#include "tests/fuzz/api_rig.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/fuzz/states.h"
 
 #define HEAD_BYTES 16u
 #define BODY_MAX_BYTES (256u * 1024)
 
 static struct state first, second;
+static const struct state nothing;
+static jmp_buf node_ends;
+static bool applying;
 static uint8_t bytes[BODY_MAX_BYTES + HEAD_BYTES], again[SNAPSHOT_MAX_BYTES], third[SNAPSHOT_MAX_BYTES];
 
-static void look(void)
+static void get(const char *path, const char *name, const char *rest)
 {
-    for (unsigned i = 0; i < SERVICES_MAX; i++)
-        for (unsigned site = 0; first.services[i].present && site < SITES_MAX; site++)
-            (void)gates_check(&first, (service_id)i, (site_id)site, OPERATION_FAILOVER, 0, first.now_ms);
+    char line[256];
+
+    text_set(line, sizeof line, "GET /%s%s%s", path, name, rest);
+    api_rig_ask(line, NULL, 0);
 }
 
-static void apply(void)
+static void show(void)
 {
-    static struct command c;
+    static const char *const paths[] = {
+        "metrics", "v1/status", "v1/members", "v1/config", "v1/events", "v1/incidents"
+    };
+    char id[24];
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+        get(paths[i], "", "");
+    for (const struct service *svc = first.services; svc < first.services + first.service_end; svc++) {
+        if (!svc->present)
+            continue;
+        get("v1/services/", svc->config.name, "/why");
+        get("v1/services/", svc->config.name, "/plan");
+        text_set(id, sizeof id, "%" PRIu64, svc->operation.id);
+        get("v1/operations/", id, "");
+    }
+    for (const struct operation *op = first.incidents; op < first.incidents + INCIDENTS_MAX; op++) {
+        text_set(id, sizeof id, "%" PRIu64, op->id);
+        if (op->id != 0)
+            get("v1/incidents/", id, "");
+    }
+}
+
+/* No log leads to most of these states, so an entry may break an assertion. That ends a node, as a false leader can anyway. A wrong access to memory
+ * might give that leader the host. */
+_Noreturn void __real_check_failed(const char *condition, const char *file, int line);
+_Noreturn void __wrap_check_failed(const char *condition, const char *file, int line);
+_Noreturn void __wrap_check_failed(const char *condition, const char *file, int line)
+{
+    if (applying)
+        longjmp(node_ends, 1);
+    __real_check_failed(condition, file, line);
+}
+
+static void apply(const struct command *c)
+{
     struct outcome outcome;
     struct error err = ERROR_NONE;
 
-    if (state_check(&first, &err) != STATUS_OK)
-        return; /* no state that the log can lead to */
-    command_clear(&c, COMMAND_NODE_HEARD);
-    c.at_ms = first.now_ms;
-    c.node_heard.node = first.members[0].id;
-    fsm_apply(&first, first.applied_index + 1, &c, &outcome);
-    command_clear(&c, COMMAND_SERVICE_SET);
-    c.at_ms = first.now_ms;
-    c.service_set.change = SERVICE_PAUSE;
-    fsm_apply(&first, first.applied_index + 1, &c, &outcome);
-    ASSERT((unsigned)outcome.status < STATUS_COUNT);
+    applying = true;
+    fsm_apply(&first, first.applied_index + 1, c, &outcome);
+    ASSERT(state_check(&first, &err) == STATUS_OK);
+    applying = false;
+}
+
+int LLVMFuzzerInitialize(int *argc, char ***argv)
+{
+    (void)argc;
+    (void)argv;
+    api_rig_open(&first);
+    return 0;
 }
 
 static enum status decode(struct state *s, const uint8_t *from, size_t length, struct error *err)
 {
-    memset(s, 0, sizeof *s);
+    copy_state(s, &nothing);
     return snapshot_decode(s, from, length, err);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+/* Puts the head before the body, in `bytes`; returns the length of both. */
+static size_t wrap(const uint8_t *data, size_t size)
 {
-    struct error err = ERROR_NONE;
     struct writer w;
-    size_t length = 0, length_again = 0;
 
-    if (size > BODY_MAX_BYTES)
-        return 0;
-    if (size < 64)
-        (void)decode(&first, data, size, &err); /* a head that is not ours */
     writer_init(&w, bytes, sizeof bytes);
     writer_u32(&w, 0x53524f43u);
     writer_u32(&w, 1);
@@ -61,13 +102,54 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     writer_u32(&w, crc32c(0, data, size));
     writer_bytes(&w, data, size);
     ASSERT(writer_ok(&w));
-    if (decode(&first, bytes, w.used, &err) != STATUS_OK)
+    return w.used;
+}
+
+/* Nearly all bytes belong to texts and wide numbers. Kinds, counts and indexes matter more, and the reader tells them: it refuses a large value there. */
+static bool is_bounded(uint8_t *data, size_t size, size_t at)
+{
+    struct error err = ERROR_NONE;
+    uint8_t was = data[at];
+    size_t length;
+
+    data[at] = '~';
+    length = wrap(data, size);
+    data[at] = was;
+    return decode(&second, bytes, length, &err) != STATUS_OK;
+}
+
+size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsigned seed)
+{
+    if (size == 0 || size > BODY_MAX_BYTES || seed % 8 == 0)
+        return LLVMFuzzerMutate(data, size, size_max);
+    size_t at = seed / 128 % size;
+    for (size_t tries = seed % 8 > 1 ? 16 : 0; tries > 0 && !is_bounded(data, size, at); tries--)
+        at = (at + 1) % size;
+    (void)fuzz_nudge(data + at, 1, seed / 8);
+    return size;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct error err = ERROR_NONE;
+    size_t length = 0, length_again = 0;
+
+    if (size > BODY_MAX_BYTES)
+        return 0;
+    if (size < 64)
+        (void)decode(&first, data, size, &err); /* a head that is not ours */
+    if (decode(&first, bytes, wrap(data, size), &err) != STATUS_OK)
         return 0;
     ASSERT(snapshot_encode(&first, again, sizeof again, &length) == STATUS_OK);
     ASSERT(decode(&second, again, length, &err) == STATUS_OK);
     ASSERT(snapshot_encode(&second, third, sizeof third, &length_again) == STATUS_OK);
     ASSERT(length == length_again && memcmp(again, third, length) == 0);
-    look();
-    apply();
+    if (!state_is_sound(&first))
+        return 0;
+    states_read(&first);
+    show();
+    if (setjmp(node_ends) == 0)
+        states_lead(&first, apply);
+    applying = false;
     return 0;
 }

@@ -23,6 +23,7 @@ SOURCE = Path(__file__).resolve().parent.parent.parent
 HERE = SOURCE / "tests/fuzz"
 CORPUS = HERE / "corpus"
 KEPT_INPUT_BYTES_MAX = 8192
+NOT_KEPT = ("snapshot",)  # its format changes with every member of the state; seeds.c makes its inputs from the kept logs
 LIMITS = ("-timeout=20", "-rss_limit_mb=2048")
 STATUS = re.compile(r"cov: (\d+) ft: \d+ corp: (\d+)/(\S+)")
 EXECUTED = re.compile(r"stat::number_of_executed_units: *(\d+)")
@@ -105,6 +106,7 @@ def run(seconds: int, only: list[str] | None = None, keeping: bool = False) -> R
     if wrong:
         raise SystemExit(f"unknown target {wrong[0]!r}; expected one of {', '.join(known)}")
     built = build(SOURCE, "fuzz", ("fuzz",))
+    subprocess.run([built / "tests/fuzz_seeds", built / "corpus", *sorted((CORPUS / "fsm").iterdir())], check=True)
     result = Result()
     print(f"{'target':<18}{'executed':>10}{'covered':>9}{'inputs':>8}")
     for target in only or known:
@@ -114,7 +116,7 @@ def run(seconds: int, only: list[str] | None = None, keeping: bool = False) -> R
             result.failed.append(f"fuzz: {target}")
             continue
         result.passed += 1
-        if keeping:
+        if keeping and target not in NOT_KEPT:
             keep(built, target)
     return result
 

@@ -1,5 +1,5 @@
-/* First inputs of the binary formats, made by the encoders themselves: `fuzz_seeds DIRECTORY` writes DIRECTORY/TARGET/NAME. Run again when a
- * format has changed; tests/fuzz/run --keep then chooses what is worth keeping. */
+/* First inputs of the binary formats, made by the encoders themselves: `fuzz_seeds DIRECTORY [LOG]...` writes DIRECTORY/TARGET/NAME. Each LOG is an
+ * input of fuzz_fsm, and gives a snapshot. Every run of the fuzz programs makes them anew, since a kept input is refused once its format has changed. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +16,9 @@
 #include "node/promise.h"
 #include "raft/hello.h"
 #include "raft/wire.h"
+#include "tests/copy_state.h"
 #include "tests/fuzz/live.h"
+#include "tests/fuzz/states.h"
 
 #define LOG_MAX_BYTES (64 * 1024)
 #define STEPS_MAX 40
@@ -201,6 +203,27 @@ static void logs(bool failover)
     free(m);
 }
 
+static void snapshot_of(const char *path)
+{
+    static const struct state nothing;
+    static struct state state;
+    static struct command c;
+    struct frame frames[COMMANDS_MAX];
+    struct outcome outcome;
+    FILE *file = fopen(path, "re");
+    size_t count;
+
+    ASSERT(file != NULL);
+    count = frames_of(log_bytes, fread(log_bytes, 1, sizeof log_bytes, file), frames);
+    ASSERT(fclose(file) == 0);
+    copy_state(&state, &nothing);
+    state_init_zeroed(&state);
+    for (size_t i = 0; i < count; i++)
+        if (frame_command(&frames[i], &c))
+            fsm_apply(&state, state.applied_index + 1, &c, &outcome);
+    save_snapshot(&state, basename(path));
+}
+
 static void outcomes(void)
 {
     struct outcome o = { .status = STATUS_REFUSED, .reason = "a lease is live", .value = 7 };
@@ -269,12 +292,14 @@ static void raft_messages(void)
 
 int main(int argc, char **argv)
 {
-    if (argc != 2)
+    if (argc < 2)
         return 2;
     root = argv[1];
     ASSERT(mkdir(root, 0755) == 0 || errno == EEXIST);
     logs(false);
     logs(true);
+    for (int i = 2; i < argc; i++)
+        snapshot_of(argv[i]);
     outcomes();
     promises();
     hellos();
