@@ -25,6 +25,8 @@ if(COORD_HARDEN)
     set(COORD_FORTIFY -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
   endif()
   add_compile_options(${COORD_FORTIFY} -fstack-protector-strong -fstack-clash-protection)
+  # A false leader chooses every number in the state. An index beyond its array ends the program, as a failed assertion does. This needs no library.
+  add_compile_options(-fsanitize=bounds -fsanitize-undefined-trap-on-error)
   add_link_options(-Wl,-z,relro,-z,now)
 endif()
 
