@@ -16,11 +16,12 @@ static void print_changes(const struct ctl *ctl, const struct json_t *changes)
 {
     for (size_t i = 0; i < json_item_count(changes); i++) {
         const struct json_t *change = json_item(changes, i);
-        const char *path = json_look_text(change, "path");
+        const char *path = ctl_word(change, "path");
         const char *old = json_look_text(change, "old"), *new = json_look_text(change, "new");
 
         if (old == NULL)
-            ctl_print(ctl, "%s+ %s: %s%s\n", ctl_color_on(ctl, CTL_GREEN), path, new, ctl_color_off(ctl));
+            ctl_print(ctl, "%s+ %s: %s%s\n", ctl_color_on(ctl, CTL_GREEN), path, ctl_word(change, "new"),
+                      ctl_color_off(ctl));
         else if (new == NULL)
             ctl_print(ctl, "%s- %s: %s%s\n", ctl_color_on(ctl, CTL_RED), path, old, ctl_color_off(ctl));
         else
@@ -142,7 +143,7 @@ int ctl_apply(const struct ctl *ctl)
 
 static void print_file(const struct ctl *ctl, const struct json_t *answer)
 {
-    ctl_print(ctl, "# version %" PRId64 "\n%s", json_look_int(answer, "version", 0), json_look_text(answer, "yaml"));
+    ctl_print(ctl, "# version %" PRId64 "\n%s", json_look_int(answer, "version", 0), ctl_word_or(answer, "yaml", ""));
 }
 
 int ctl_config_show(const struct ctl *ctl)

@@ -39,7 +39,7 @@ static void print_members(const struct ctl *ctl, const struct json_t *answer)
     const struct json_t *members = json_look(answer, "members");
     struct ctl_table *table = ctl_table_create(headings, sizeof headings / sizeof headings[0]);
 
-    ctl_print(ctl, "cluster %s, generation %" PRId64 "\n", json_look_text(answer, "cluster"),
+    ctl_print(ctl, "cluster %s, generation %" PRId64 "\n", ctl_word(answer, "cluster"),
               json_look_int(answer, "generation", 0));
     for (size_t i = 0; i < json_item_count(members); i++) {
         const struct json_t *m = json_item(members, i);
