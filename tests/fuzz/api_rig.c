@@ -114,6 +114,11 @@ void api_rig_open(struct state *s)
     api = api_create(&loop, &hooks);
 }
 
+bool api_rig_has_its_nodes(void)
+{
+    return state_member_slot(state, 1) >= 0 && state_member_slot(state, 3) >= 0;
+}
+
 static void check(const struct fuzz_answers *answers, bool followed)
 {
     struct error err = ERROR_NONE;
@@ -132,13 +137,13 @@ static void check(const struct fuzz_answers *answers, bool followed)
     json_free(body);
 }
 
-void api_rig_ask(const char *line, const uint8_t *body, size_t body_bytes)
+void api_rig_ask(const char *line, const uint8_t *body, size_t body_bytes, struct http_call_answer *answer)
 {
     bool head = strncmp(line, "HEAD ", 5) == 0;
     size_t capacity = strlen(line) + body_bytes + 128;
     char *request = malloc(capacity);
     struct fuzz_peer peer;
-    struct fuzz_answers answers;
+    struct fuzz_answers answers = { 0 };
     int length;
     bool followed;
 
@@ -152,7 +157,9 @@ void api_rig_ask(const char *line, const uint8_t *body, size_t body_bytes)
     fuzz_peer_send(&peer, request, (size_t)length + body_bytes);
     while (api->reading != NULL) /* another thread reads a services file */
         (void)uv_run(&loop, UV_RUN_ONCE);
-    answer_submission();
+    do /* a services file takes an entry for each service */
+        answer_submission();
+    while (waiting != NULL);
     followed = api->followers != NULL;
     fuzz_peer_end(&peer);
     ASSERT(api->held == NULL && api->followers == NULL);
@@ -162,6 +169,10 @@ void api_rig_ask(const char *line, const uint8_t *body, size_t body_bytes)
         if (answers.count > 0 || followed)
             check(&answers, followed);
     }
+    if (answer != NULL)
+        *answer = (struct http_call_answer){ .code = answers.code,
+                                             .body = fuzz_text((const uint8_t *)answers.body, answers.body_bytes),
+                                             .body_bytes = answers.body_bytes };
     fuzz_peer_close(&peer);
     free(request);
 }

@@ -57,7 +57,7 @@ if(COORD_FUZZ)
   set(api_rig ${fuzz_dir}/api_rig.c ${fuzz_dir}/fuzz_http.c)
   coord_fuzz(api SOURCES ${api_rig} ${fuzz_dir}/live.c LINKS coord_api WRAPS uv_accept)
   coord_fuzz(snapshot SOURCES ${api_rig} ${fuzz_dir}/states.c LINKS coord_api WRAPS uv_accept check_failed)
-  coord_fuzz(ctl LINKS coord_ctl WRAPS http_call)
+  coord_fuzz(ctl SOURCES ${api_rig} ${fuzz_dir}/states.c LINKS coord_ctl coord_api WRAPS uv_accept http_call usleep clock_now_us)
 
   # Makes first inputs; no fuzz program itself.
   add_executable(fuzz_seeds ${fuzz_dir}/seeds.c ${fuzz_dir}/live.c ${fuzz_dir}/states.c)

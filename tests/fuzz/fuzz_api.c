@@ -32,7 +32,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char *line = fuzz_line(&in);
 
     copy_state(&state, &begin);
-    api_rig_ask(line, in.at, in.left);
+    api_rig_ask(line, in.at, in.left, NULL);
     free(line);
     return 0;
 }

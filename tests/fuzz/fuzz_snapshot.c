@@ -27,7 +27,7 @@ static void get(const char *path, const char *name, const char *rest)
     char line[256];
 
     text_set(line, sizeof line, "GET /%s%s%s", path, name, rest);
-    api_rig_ask(line, NULL, 0);
+    api_rig_ask(line, NULL, 0, NULL);
 }
 
 static void show(void)

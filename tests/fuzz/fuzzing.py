@@ -23,7 +23,7 @@ SOURCE = Path(__file__).resolve().parent.parent.parent
 HERE = SOURCE / "tests/fuzz"
 CORPUS = HERE / "corpus"
 KEPT_INPUT_BYTES_MAX = 8192
-NOT_KEPT = ("snapshot",)  # its format changes with every member of the state; seeds.c makes its inputs from the kept logs
+NOT_KEPT = ("snapshot", "ctl")  # seeds.c makes their inputs from the kept logs
 LIMITS = ("-timeout=20", "-rss_limit_mb=2048")
 STATUS = re.compile(r"cov: (\d+) ft: \d+ corp: (\d+)/(\S+)")
 EXECUTED = re.compile(r"stat::number_of_executed_units: *(\d+)")

@@ -1,5 +1,5 @@
 /* First inputs of the binary formats, made by the encoders themselves: `fuzz_seeds DIRECTORY [LOG]...` writes DIRECTORY/TARGET/NAME. Each LOG is an
- * input of fuzz_fsm, and gives a snapshot. Every run of the fuzz programs makes them anew, since a kept input is refused once its format has changed. */
+ * input of fuzz_fsm, and gives one to fuzz_snapshot and fuzz_ctl. Every run of the fuzz programs makes them anew, since a kept input is refused once its format has changed. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +16,6 @@
 #include "node/promise.h"
 #include "raft/hello.h"
 #include "raft/wire.h"
-#include "tests/copy_state.h"
 #include "tests/fuzz/live.h"
 #include "tests/fuzz/states.h"
 
@@ -53,6 +52,18 @@ static void save_snapshot(const struct state *s, const char *name)
 
     ASSERT(snapshot_encode(s, bytes, sizeof bytes, &length) == STATUS_OK);
     save("snapshot", name, bytes + 16, length - 16); /* the head is made by the program */
+}
+
+/* The log in log_bytes, and no lie. */
+static void save_ctl(const char *log_name, unsigned line, size_t log_size)
+{
+    char name[80];
+
+    memset(bytes, 0, CTL_HEAD_BYTES);
+    bytes[0] = (uint8_t)line;
+    memcpy(bytes + CTL_HEAD_BYTES, log_bytes, log_size);
+    text_set(name, sizeof name, "%s-%u", log_name, line);
+    save("ctl", name, bytes, CTL_HEAD_BYTES + log_size);
 }
 
 /* Applies, and writes the command down: alone, and behind those before it. */
@@ -191,6 +202,8 @@ static void logs(bool failover)
     live_begin(&m->state, apply, m);
     save("fsm", "begin", log_bytes, m->log.used);
     save_snapshot(&m->state, "begin");
+    for (unsigned line = 0; line < CTL_LINES; line++)
+        save_ctl("begin", line, m->log.used);
     if (failover) {
         fail_site(m);
         save("fsm", "failed", log_bytes, m->log.used);
@@ -203,25 +216,18 @@ static void logs(bool failover)
     free(m);
 }
 
-static void snapshot_of(const char *path)
+static void from_kept_log(const char *path, unsigned number)
 {
-    static const struct state nothing;
     static struct state state;
-    static struct command c;
-    struct frame frames[COMMANDS_MAX];
-    struct outcome outcome;
     FILE *file = fopen(path, "re");
-    size_t count;
+    size_t size;
 
     ASSERT(file != NULL);
-    count = frames_of(log_bytes, fread(log_bytes, 1, sizeof log_bytes, file), frames);
+    size = fread(log_bytes, 1, sizeof log_bytes, file);
     ASSERT(fclose(file) == 0);
-    copy_state(&state, &nothing);
-    state_init_zeroed(&state);
-    for (size_t i = 0; i < count; i++)
-        if (frame_command(&frames[i], &c))
-            fsm_apply(&state, state.applied_index + 1, &c, &outcome);
+    states_replay(&state, log_bytes, size);
     save_snapshot(&state, basename(path));
+    save_ctl(basename(path), number % CTL_LINES, size);
 }
 
 static void outcomes(void)
@@ -299,7 +305,7 @@ int main(int argc, char **argv)
     logs(false);
     logs(true);
     for (int i = 2; i < argc; i++)
-        snapshot_of(argv[i]);
+        from_kept_log(argv[i], (unsigned)i);
     outcomes();
     promises();
     hellos();

@@ -5,6 +5,7 @@
 #include "core/leader.h"
 #include "core/plan.h"
 #include "core/version.h"
+#include "tests/copy_state.h"
 #include "tests/fuzz/fuzz.h"
 
 size_t frames_of(const uint8_t *data, size_t size, struct frame *out)
@@ -29,6 +30,21 @@ bool frame_command(const struct frame *f, struct command *out)
     /* This program cannot read the snapshot of a newer cluster, and must not. */
     return command_decode(out, f->bytes, f->size, &err) == STATUS_OK &&
            (out->kind != COMMAND_CLUSTER_VERSION || out->cluster_version.version <= program_version);
+}
+
+void states_replay(struct state *s, const uint8_t *log, size_t size)
+{
+    static const struct state nothing;
+    static struct command c;
+    struct frame frames[COMMANDS_MAX];
+    struct outcome outcome;
+    size_t count = frames_of(log, size, frames);
+
+    copy_state(s, &nothing);
+    state_init_zeroed(s);
+    for (size_t i = 0; i < count; i++)
+        if (frame_command(&frames[i], &c))
+            fsm_apply(s, s->applied_index + 1, &c, &outcome);
 }
 
 void states_read(const struct state *s)
