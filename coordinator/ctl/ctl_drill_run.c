@@ -103,7 +103,8 @@ static int follow(const struct ctl *ctl, int64_t id)
         struct json_t *answer = ask_patiently(ctl, &exit_code);
         const struct json_t *drill = json_look(answer, "drill");
         int64_t operation = ctl_number(drill, "operation", 0);
-        bool mine = ctl_number(drill, "id", 0) == id, ended = mine && !json_look_bool(drill, "active");
+        bool mine = drill != NULL && ctl_number(drill, "id", 0) == id;
+        bool ended = mine && !json_look_bool(drill, "active");
 
         if (ctl_number(drill, "id", 0) > id) /* a smaller one: this node has not yet applied the start */
             exit_code = ctl_fail(ctl, STATUS_REFUSED, "coordctl incidents", "another drill has begun since");

@@ -169,7 +169,7 @@ static void print_incidents(const struct ctl *ctl, const struct json_t *answer)
     table = ctl_table_create(headings, 9);
     for (size_t i = 0; i < json_item_count(incidents); i++) {
         const struct json_t *one = json_item(incidents, i);
-        int64_t started = json_look_int(one, "started_ms", 0), ended = json_look_int(one, "ended_ms", 0);
+        int64_t started = ctl_number(one, "started_ms", 0), ended = ctl_number(one, "ended_ms", 0);
 
         ctl_table_row(table, (const char *const[]){
                                  ctl_digits(one, "id").text, ctl_time(started, true).text, json_look_text(one, "kind"),

@@ -181,8 +181,7 @@ static int look(struct following *f, const struct json_t *operation, int64_t id)
     else
         ctl_print(f->ctl, "operation %" PRId64 " is %s after %s; the report: coordctl report %" PRId64 "\n", id,
                   given_up != NULL ? given_up : ctl_word(operation, "state"),
-                  ctl_span(json_look_int(operation, "ended_ms", 0) - json_look_int(operation, "started_ms", 0)).text,
-                  id);
+                  ctl_span(ctl_number(operation, "ended_ms", 0) - ctl_number(operation, "started_ms", 0)).text, id);
     return done && given_up == NULL ? CTL_OK + 1 : CTL_FAILED + 1;
 }
 

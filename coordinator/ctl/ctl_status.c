@@ -32,7 +32,7 @@ static void print_identities(const struct ctl *ctl, const struct json_t *identit
 {
     for (size_t i = 0; i < json_item_count(identities); i++) {
         const struct json_t *identity = json_item(identities, i);
-        int64_t end_s = json_look_int(identity, "expires_s", 0);
+        int64_t end_s = ctl_number(identity, "expires_s", 0);
 
         if (json_look_text(identity, "who") != NULL)
             ctl_print(ctl, "Amazon knows this host as %s (%s)%s%.19s\n", ctl_word(identity, "who"),
@@ -196,7 +196,7 @@ static void print_operation(const struct ctl *ctl, const struct json_t *operatio
 
     for (size_t i = 0; i < json_item_count(steps); i++) {
         const struct json_t *step = json_item(steps, i), *progress = json_look(step, "progress");
-        int64_t started = json_look_int(step, "started_ms", 0), ended = json_look_int(step, "ended_ms", 0);
+        int64_t started = ctl_number(step, "started_ms", 0), ended = ctl_number(step, "ended_ms", 0);
         bool runs = !json_look_null(progress, "running_ms");
         bool failed = !runs && ctl_word(step, "detail")[0] != '\0'; /* if it is open */
         const char *state = runs ? "running" : ctl_word(step, "state");
