@@ -16,8 +16,9 @@ add_compile_options(-Wall -Wextra -Wconversion -Wshadow -Wswitch-enum -Wstrict-p
                     -Wformat=2 -Wno-format-zero-length -Werror -fno-common)
 # An update of a library (expat 2.9 in Debian 13) may call functions old that its last version had no others for: no reason not to build.
 add_compile_options(-Wno-error=deprecated-declarations)
+set(COORD_BOUNDS $<IF:$<C_COMPILER_ID:GNU>,bounds-strict,bounds>) # GCC's `bounds` leaves out the last member of a struct
 if(COORD_SANITIZE)
-  add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer)
+  add_compile_options(-fsanitize=address,undefined,${COORD_BOUNDS} -fno-sanitize-recover=all -fno-omit-frame-pointer)
   add_link_options(-fsanitize=address,undefined)
 endif()
 if(COORD_HARDEN)
@@ -26,7 +27,7 @@ if(COORD_HARDEN)
   endif()
   add_compile_options(${COORD_FORTIFY} -fstack-protector-strong -fstack-clash-protection)
   # A false leader chooses every number in the state. An index beyond its array ends the program, as a failed assertion does. This needs no library.
-  add_compile_options(-fsanitize=bounds -fsanitize-undefined-trap-on-error)
+  add_compile_options(-fsanitize=${COORD_BOUNDS} -fsanitize-undefined-trap-on-error)
   add_link_options(-Wl,-z,relro,-z,now)
 endif()
 

@@ -159,7 +159,8 @@ void state_init_zeroed(struct state *s);
 
 /* OK, or FAILED with the invariant that does not hold. */
 enum status state_check(const struct state *s, struct error *err);
-/* Also what is checked of a command before it enters the state. A leader's snapshot has passed no such check, and may hold any bytes. */
+/* For a leader's snapshot, which may hold any bytes: state_check(), and also that names are plain, that each key of a configuration has a value that it may
+ * have, and that no index is SITE_NONE. It is not all that commands are checked for. */
 bool state_is_sound(const struct state *s);
 
 /* More grants than one generation can have made, so that the next generation's epochs are above all of them. */
