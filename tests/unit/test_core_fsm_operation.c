@@ -152,7 +152,10 @@ static void propose(struct core *k)
 
 TEST_ON(a_proposal_touches_nothing, struct core *k)
 {
-    core_app(k)->config.mode = MODE_PROPOSE;
+    struct service_config config = core_app(k)->config;
+
+    config.mode = MODE_PROPOSE;
+    assert_accepted(core_configure(k, &config), k); /* through the log, which fuzz_fsm replays */
     for (node_id n = NODE_A; n <= NODE_C; n++)
         assert_accepted(core_opinion(k, n, A, OPINION_GRAY, ROLE_PRIMARY, 1), k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
