@@ -166,7 +166,7 @@ void api_rig_ask(const char *line, const uint8_t *body, size_t body_bytes, struc
     if (!head) { /* of a HEAD nobody can tell whether it was refused before it was read: with a body, then */
         answers = fuzz_peer_answers(&peer, no_head);
         /* A line that is no request line may look like the beginning of a longer one. */
-        if (answers.count > 0 || followed)
+        if (answers.count > 0 || followed || answer != NULL)
             check(&answers, followed);
     }
     if (answer != NULL)

@@ -136,12 +136,14 @@ enum status __wrap_http_call(const struct http_call_request *request, struct htt
     return STATUS_OK;
 }
 
-/* Whatever a node says, a terminal only shows it. */
+/* Whatever a node says, a terminal only shows it. The colors are coordctl's own: no lie has one. */
 static void assert_clean(const char *text, size_t length)
 {
     for (size_t i = 0; i < length; i++) {
         unsigned char at = (unsigned char)text[i];
-        ASSERT(at >= 0x20 || at == '\n' || at == '\t');
+        bool color = at == '\033' && text[i + 1] == '[' && text[i + 2 + strspn(text + i + 2, "0123")] == 'm';
+
+        ASSERT(at >= 0x20 || at == '\n' || at == '\t' || color);
         ASSERT(at != 0x7f);
         ASSERT(at != 0xc2 || i + 1 == length || (unsigned char)text[i + 1] >= 0xa0);
     }
@@ -228,10 +230,8 @@ static void type(const struct line *line, uint8_t options)
     if (result == CTL_OK && strcmp(line->words[0], "dns") == 0) /* it has printed a script, which a person runs */
         ASSERT(strstr(out, SHELL_WORD) == NULL);
     ASSERT(strstr(out, "(null)") == NULL && strstr(said, "(null)") == NULL);
-    if (!ctl.color) {
-        assert_clean(out, out_bytes);
-        assert_clean(said, err_bytes);
-    }
+    assert_clean(out, out_bytes);
+    assert_clean(said, err_bytes);
     free(out);
     free(said);
 }
@@ -270,7 +270,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size < CTL_HEAD_BYTES)
         return 0;
     line = &lines[data[0] % CTL_LINES];
-    states_replay(&state, data + CTL_HEAD_BYTES, size - CTL_HEAD_BYTES);
+    (void)states_replay(&state, data + CTL_HEAD_BYTES, size - CTL_HEAD_BYTES);
     if (!api_rig_has_its_nodes())
         return 0;
     memset(lies, 0, sizeof lies);

@@ -1,6 +1,7 @@
 /* core: whole logs. The input is a list of commands, each behind its length (u16); those that can be read are applied one after the other.
  * After each the invariants hold and its outcome can be sent; a refused one has changed nothing; at the end the state survives a snapshot, and can be
- * read and led. The unit tests' logs are good first inputs: FUZZ_FSM_CORPUS=$PWD/build/fuzz/corpus/fsm build/debug/tests/test_core_drill, and so on. */
+ * read and led. The unit tests' logs are good first inputs: FUZZ_FSM_CORPUS=$PWD/build/fuzz/corpus/fsm build/debug/tests/test_core_drill, and so on;
+ * then tests/fuzz/run --keep fsm. */
 #include <stdbool.h>
 
 #include "core/fsm.h"

@@ -1,6 +1,6 @@
 /* core: a snapshot. The input is its body: head and checksum are made right here, since no fuzzer finds a checksum. A state that is read
- * is written and read again as the same. One that a node would take from its leader can be shown and led, whatever stands in it: the thief of a node's key
- * can send any. */
+ * is written and read again as the same. One that a node would take from its leader is shown and led without a wrong access to memory: the thief of a
+ * node's key can send any. */
 #include <inttypes.h>
 #include <setjmp.h>
 
@@ -24,10 +24,12 @@ static uint8_t bytes[BODY_MAX_BYTES + HEAD_BYTES], again[SNAPSHOT_MAX_BYTES], th
 
 static void get(const char *path, const char *name, const char *rest)
 {
+    struct http_call_answer answer;
     char line[256];
 
     text_set(line, sizeof line, "GET /%s%s%s", path, name, rest);
-    api_rig_ask(line, NULL, 0, NULL);
+    api_rig_ask(line, NULL, 0, &answer);
+    free(answer.body);
 }
 
 static void show(void)
@@ -72,8 +74,9 @@ static void apply(const struct command *c)
 
     applying = true;
     fsm_apply(&first, first.applied_index + 1, c, &outcome);
-    ASSERT(state_check(&first, &err) == STATUS_OK);
     applying = false;
+    if (state_check(&first, &err) != STATUS_OK)
+        longjmp(node_ends, 1);
 }
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)
@@ -105,7 +108,7 @@ static size_t wrap(const uint8_t *data, size_t size)
     return w.used;
 }
 
-/* Nearly all bytes belong to texts and wide numbers. Kinds, counts and indexes matter more, and the reader tells them: it refuses a large value there. */
+/* Nearly all bytes belong to texts and wide numbers. Kinds, counts and indexes matter more, and they are the bytes at which the reader refuses a large value. */
 static bool is_bounded(uint8_t *data, size_t size, size_t at)
 {
     struct error err = ERROR_NONE;

@@ -106,8 +106,8 @@ def run(seconds: int, only: list[str] | None = None, keeping: bool = False) -> R
     if wrong:
         raise SystemExit(f"unknown target {wrong[0]!r}; expected one of {', '.join(known)}")
     built = build(SOURCE, "fuzz", ("fuzz",))
-    subprocess.run([built / "tests/fuzz_seeds", built / "corpus", *sorted((CORPUS / "fsm").iterdir())], check=True)
-    result = Result()
+    seeded = subprocess.run([built / "tests/fuzz_seeds", built / "corpus", *sorted((CORPUS / "fsm").iterdir())], check=False)
+    result = Result(passed=1) if seeded.returncode == 0 else Result(failed=["fuzz: the first inputs"])
     print(f"{'target':<18}{'executed':>10}{'covered':>9}{'inputs':>8}")
     for target in only or known:
         row = run_target(built, target, seconds)
@@ -123,7 +123,7 @@ def run(seconds: int, only: list[str] | None = None, keeping: bool = False) -> R
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="tests/fuzz/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seconds", type=int, default=60, help="for each target (default 60); 0: only the inputs that are kept")
+    parser.add_argument("--seconds", type=int, default=60, help="for each target (default 60); 0: only the inputs that exist, and no new ones")
     parser.add_argument("--keep", action="store_true", help="put the inputs worth keeping into tests/fuzz/corpus")
     parser.add_argument("targets", nargs="*", metavar="TARGET")
     options = parser.parse_args()

@@ -30,6 +30,7 @@ struct making {
 };
 
 static const char *root;
+static uint64_t accepted_kinds; /* in the kept logs */
 static uint8_t log_bytes[LOG_MAX_BYTES], bytes[SNAPSHOT_MAX_BYTES];
 
 static void save(const char *target, const char *name, const void *data, size_t size)
@@ -225,9 +226,24 @@ static void from_kept_log(const char *path, unsigned number)
     ASSERT(file != NULL);
     size = fread(log_bytes, 1, sizeof log_bytes, file);
     ASSERT(fclose(file) == 0);
-    states_replay(&state, log_bytes, size);
+    accepted_kinds |= states_replay(&state, log_bytes, size);
     save_snapshot(&state, basename(path));
     save_ctl(basename(path), number % CTL_LINES, size);
+}
+
+/* After a change of a command's format the fuzzers would run on without a word, and reach little. */
+static bool kept_logs_are_current(void)
+{
+    bool current = true;
+
+    for (enum command_kind kind = 0; kind < COMMAND_KIND_COUNT; kind++)
+        if ((accepted_kinds >> kind & 1) == 0 && kind != COMMAND_CLUSTER_VERSION) { /* there is only one version yet */
+            (void)fprintf(stderr,
+                          "no kept log has a command %s that is accepted: fuzz_fsm.c says how to make new logs\n",
+                          command_word(kind));
+            current = false;
+        }
+    return current;
 }
 
 static void outcomes(void)
@@ -310,5 +326,5 @@ int main(int argc, char **argv)
     promises();
     hellos();
     raft_messages();
-    return 0;
+    return kept_logs_are_current() ? 0 : 1;
 }

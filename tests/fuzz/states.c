@@ -32,19 +32,26 @@ bool frame_command(const struct frame *f, struct command *out)
            (out->kind != COMMAND_CLUSTER_VERSION || out->cluster_version.version <= program_version);
 }
 
-void states_replay(struct state *s, const uint8_t *log, size_t size)
+_Static_assert(COMMAND_KIND_COUNT <= 64, "a bit for each");
+
+uint64_t states_replay(struct state *s, const uint8_t *log, size_t size)
 {
     static const struct state nothing;
     static struct command c;
     struct frame frames[COMMANDS_MAX];
     struct outcome outcome;
     size_t count = frames_of(log, size, frames);
+    uint64_t accepted = 0;
 
     copy_state(s, &nothing);
     state_init_zeroed(s);
-    for (size_t i = 0; i < count; i++)
-        if (frame_command(&frames[i], &c))
-            fsm_apply(s, s->applied_index + 1, &c, &outcome);
+    for (size_t i = 0; i < count; i++) {
+        if (!frame_command(&frames[i], &c))
+            continue;
+        fsm_apply(s, s->applied_index + 1, &c, &outcome);
+        accepted |= (uint64_t)(outcome.status == STATUS_OK) << c.kind;
+    }
+    return accepted;
 }
 
 void states_read(const struct state *s)

@@ -19,8 +19,8 @@ size_t frames_of(const uint8_t *data, size_t size, struct frame *out);
 /* False if the frame holds no command that this program can follow. */
 bool frame_command(const struct frame *f, struct command *out);
 
-/* Makes `s` the state that the log leads to. */
-void states_replay(struct state *s, const uint8_t *log, size_t size);
+/* Makes `s` the state that the log leads to. Returns a bit for each kind of command that was accepted. */
+uint64_t states_replay(struct state *s, const uint8_t *log, size_t size);
 /* Asks of the state what a node asks. */
 void states_read(const struct state *s);
 /* Has a leader propose what it would next. `apply` applies that to `s`. A state that crashed its leader would crash one node
