@@ -22,10 +22,10 @@ static inline bool partner_required(const struct service *svc)
 {
     return partner_strict(svc) || svc->partner.in_sync;
 }
-/* The log knows that commits may be waiting for a partner. */
+/* The log knows that commits may be waiting for a partner, and counts that wait by the renewals. */
 static inline bool partner_is_awaited(const struct service *svc)
 {
-    return partner_required(svc) && (!svc->partner.in_sync || svc->partner.waited_count > 0);
+    return lease_live(&svc->lease) && partner_required(svc) && (!svc->partner.in_sync || svc->partner.waited_count > 0);
 }
 /* No partner has confirmed a write for six renewals or more. */
 static inline bool partner_is_overdue(const struct service *svc)

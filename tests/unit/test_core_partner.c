@@ -589,6 +589,11 @@ TEST_ON(commits_that_wait_are_news_only_after_two_reads_while_no_partner_is_miss
     assert_false(finds_commits_waiting(k, &sight));
     renew(k, false, 1);
     assert_false(finds_commits_waiting(k, &sight));
+    core_app(k)->lease.state = LEASE_EXPIRED; /* no renewal would count the wait */
+    assert_false(finds_commits_waiting(k, &sight));
+    assert_true(finds_commits_waiting(k, &sight));
+    core_app(k)->lease.state = LEASE_LIVE;
+    assert_false(finds_commits_waiting(k, &sight));
     renew(k, false, PARTNER_PATIENCE);
     assert_false(finds_commits_waiting(k, &sight));
     assert_true(finds_commits_waiting(k, &sight));
