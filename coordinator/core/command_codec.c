@@ -125,6 +125,7 @@ static void visit_opinion(struct codec *c, struct command *m)
     codec_site(c, &m->opinion.site);
     codec_opinion(c, &m->opinion.opinion);
     codec_bool(c, &m->opinion.beside_server);
+    codec_u64(c, &m->opinion.follows_epoch);
 }
 
 static void visit_executor_set(struct codec *c, struct command *m)

@@ -316,6 +316,8 @@ void fsm_opinion(struct state *s, const struct command *c, struct outcome *o)
         obstacle_changed(s, in, known->obstacle);
     if (in->beside_server && in->node == svc->views[in->site].executor)
         svc->views[in->site].beside_server = in->node;
+    if (in->follows_epoch == svc->lease.epoch && in->node == svc->views[in->site].executor)
+        svc->views[in->site].left_behind = false;
     rival_on_opinion(s, in, known);
     *known = in->opinion;
     if (view_is_seen(&svc->views[in->site], &in->opinion, in->config_version))

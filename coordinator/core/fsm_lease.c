@@ -412,6 +412,15 @@ static uint32_t ttl_after_promotion(const struct service *svc, enum certificate_
                                                                              : svc->config.timing.ttl_ms;
 }
 
+/* The old primary may be a standby too, if its own promotion never happened or it was started without lease_guard. That matters only where a third server
+ * could keep it streaming. */
+static void leave_behind(struct service *svc, site_id from)
+{
+    for (site_id site = 0; site < SITES_MAX; site++)
+        svc->views[site].left_behind = site != svc->primary && (site != from || svc->config.site_count > 2) &&
+                                       service_config_site(&svc->config, site) != NULL;
+}
+
 void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_promote *in = &c->promote;
@@ -447,9 +456,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     svc->partner = (struct partner){ .site = SITE_NONE };
     partner_choose(s, svc, FACT_UNSYNCED_CONFIG); /* no event: no partner is in sync here */
     op->to = in->site;
-    for (site_id site = 0; site < SITES_MAX; site++)
-        svc->views[site].left_behind =
-            site != op->from && site != op->to && service_config_site(&svc->config, site) != NULL;
+    leave_behind(svc, op->from);
     op->new_epoch = s->epoch_counter;
     op->certificate = kind;
     for (unsigned i = 0; i < op->run_count; i++)

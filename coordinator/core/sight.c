@@ -10,8 +10,7 @@
 #define NO_IDS_LEFT "54000"   /* the stop before a wraparound */
 #define STARTS_OR_STOPS "57P" /* how those SQLSTATEs begin */
 #define TOO_MANY_CONNECTIONS "53300"
-#define SMALL_BACKLOG_BYTES (1u << 20)    /* replayed in a moment */
-#define NO_WAL_US (10 * INT64_C(1000000)) /* as long as a receiver may be silent (probe/postgres_answer.c) */
+#define SMALL_BACKLOG_BYTES (1u << 20) /* replayed in a moment */
 
 bool postgres_view_refuses_writes(const struct postgres_view *view)
 {
@@ -46,7 +45,7 @@ int64_t sight_unnoticed_us(const struct sight *s, int64_t now_us)
 {
     if (s->shared->primary_read || s->received_lsn == 0 || s->received_us == 0)
         return 0;
-    return now_us - s->received_us < NO_WAL_US ? now_us - s->received_us : NO_WAL_US;
+    return now_us - s->received_us < SIGHT_NO_WAL_US ? now_us - s->received_us : SIGHT_NO_WAL_US;
 }
 
 static enum look_outcome outcome_of(const struct probe_result *result)
@@ -73,13 +72,21 @@ static void take_late_canary(struct sight *s, int64_t seen_ms, int64_t wall_ms)
         *written_ms = seen_ms;
 }
 
+static bool sender_is_primary(const struct service *svc, const struct postgres_view *view)
+{
+    const struct site_config *primary = service_config_site(&svc->config, svc->primary);
+
+    return primary != NULL && view->sender_port == primary->port && text_equal(view->sender_host, primary->host);
+}
+
 /* Keepalives also come from a standby that gets no WAL itself, and from an old primary that is closed. So only new WAL counts if the last move has left this
- * standby behind, if it streams an earlier timeline, or if this node cannot measure the lag by its canaries and the standby lacks what the last renewal told of.
- * Where the first two both hold, even new WAL may be the old primary's. */
+ * standby behind, if it streams an earlier timeline, or if its lag is not known. Where the first two both hold, even new WAL may be the old primary's.
+ * Without canaries the lag is known only if the primary itself sends, and the standby has what the last renewal told of. That position alone may be old. */
 static bool still_receives(struct sight *s, const struct service *svc, const struct postgres_view *view,
                            int64_t begun_us)
 {
-    bool lag_is_known = s->shared->primary_read || (svc->mark.lsn != 0 && view->received_lsn >= svc->mark.lsn);
+    bool lag_is_known = s->shared->primary_read ||
+                        (sender_is_primary(svc, view) && svc->mark.lsn != 0 && view->received_lsn >= svc->mark.lsn);
     bool left_behind = svc->views[s->site].left_behind, earlier = mark_has_left(&svc->mark, view->received_timeline);
 
     if (s->received_lsn != 0 && view->received_lsn != s->received_lsn)
@@ -88,7 +95,14 @@ static bool still_receives(struct sight *s, const struct service *svc, const str
         return false;
     if ((lag_is_known && !left_behind && !earlier) || s->shared->primary == SITE_NONE || view->received_lsn == 0)
         return view->receiver_streaming;
-    return view->receiver_streaming && s->received_us != 0 && begun_us - s->received_us < NO_WAL_US;
+    return view->receiver_streaming && s->received_us != 0 && begun_us - s->received_us < SIGHT_NO_WAL_US;
+}
+
+/* The timeline shows that the read is not from before the move, which may have severed this standby. */
+static bool follows_directly(const struct service *svc, const struct postgres_view *view)
+{
+    return view->receiver_streaming && sender_is_primary(svc, view) &&
+           !mark_has_left(&svc->mark, view->received_timeline);
 }
 
 /* While nothing moves the last finding stands: the primary may have died in the middle of a record, which is never replayed. */
@@ -127,6 +141,7 @@ static void take_view(struct sight *s, const struct service *svc, const struct p
         follow_primary(s->shared, view);
     follow_replay(s, view);
     s->streamed_lsn = view->streamed_lsn;
+    s->follows_epoch = follows_directly(svc, view) ? svc->lease.epoch : 0;
     s->received_lsn = standby ? view->received_lsn : 0;
     /* What a partner has not received was acknowledged to nobody. After a large write that may be much, and the canary comes behind it. */
     if (svc->partner.in_sync && svc->partner.site == s->site) {

@@ -7,6 +7,7 @@
 
 #define PROBE_DETAIL_MAX 240  /* an HTTP error names its cause only after the URL and the address */
 #define SIGHT_RESOLVE_MS 2000 /* for the address of a server's name; then the last known one is used */
+#define SIGHT_NO_WAL_US (10 * INT64_C(1000000)) /* as long as a receiver may be silent (probe/postgres_answer.c) */
 
 enum probe_outcome {
     PROBE_OK,     /* the target gave a healthy answer */
@@ -31,6 +32,8 @@ struct postgres_view {
     uint64_t replayed_lsn;      /* 0: none, or the replay is delayed on purpose */
     uint64_t streamed_lsn;      /* the end of a record that came by the stream, not from an archive; 0: not known */
     uint32_t received_timeline; /* of the WAL that its receiver asks for; 0: none runs */
+    char sender_host[HOST_MAX_BYTES]; /* as primary_conninfo names the server that the receiver is connected to */
+    uint16_t sender_port;             /* 0: the sender is not known */
     bool receiver_streaming;
     bool misses_standby;           /* commits wait for synchronous_standby_names, and none of those is connected */
     int64_t canary_own_written_ms; /* when this node wrote its row, by its own wall clock: gives the lag. 0: no row */
@@ -86,6 +89,7 @@ struct sight {
     uint64_t received_lsn; /* a standby's, as last seen; 0: none */
     uint64_t replayed_lsn; /* likewise */
     uint64_t streamed_lsn; /* likewise */
+    epoch_t follows_epoch; /* the last read found it streaming directly from the primary of this epoch; else 0 */
     bool missed_standby;   /* at the last read */
     bool replay_keeps_up;  /* when the standby last received or replayed something, it replayed nearly all */
     int64_t received_us;   /* when the look began that last saw it rise; 0: none has */

@@ -123,8 +123,6 @@ void standby_follow(struct state *s, service_id service)
         struct site_view *view = &svc->views[site];
 
         if (site == svc->primary || standby_receives(s, svc, site)) {
-            /* Until it has stopped once, its report of a stream may date from before the move. */
-            view->left_behind = view->left_behind && view->unreceived_ms == 0;
             view->unreceived_ms = 0;
             view->behind = false;
         } else if (view->unreceived_ms == 0) {

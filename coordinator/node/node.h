@@ -46,6 +46,7 @@ struct node_look { /* what this node's probes say of one site of a service */
     bool read, unread, put_off; /* as in struct sight */
     uint64_t replayed_lsn;      /* likewise */
     uint64_t streamed_lsn;      /* likewise */
+    epoch_t follows_epoch;      /* likewise */
     int64_t unnoticed_us;       /* sight_unnoticed_us() */
     uint64_t config_version;    /* the configuration that the probes used */
 };
@@ -141,8 +142,7 @@ struct node_service {                /* of one service, in this life of the proc
     bool glass_told;         /* that timeline is no news to the log */
     /* The same server as an old primary. */
     enum rejoin_phase rejoin;
-    /* A server that a move has left behind is pointed at the new primary even if it streams: that may be through the old one. */
-    enum { REPOINT_NONE, REPOINT_DUE, REPOINT_DONE } repoint;
+    bool repointed; /* it was left behind, and this node has done what it can: the log may never see the result */
     bool rejoin_ruled_out;   /* the last look found nothing to do, so no rejoin is left from before a restart */
     unsigned rejoins_failed; /* in a row */
     site_id rejoin_for;      /* the primary that the running rejoin, or the wait for the next one, is about */

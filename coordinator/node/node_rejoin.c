@@ -25,6 +25,13 @@ static bool receives(const struct node *n, service_id service)
     return n->state->services[service].views[node_site(n)].unreceived_ms == 0;
 }
 
+/* A server that a move has left behind is pointed at the new primary even if it streams: that may be through another standby. */
+static bool must_repoint(const struct node *n, service_id service)
+{
+    return n->state->services[service].views[node_site(n)].left_behind &&
+           !(n->services[service].repointed && receives(n, service));
+}
+
 /* The log also counts the time in which this node was away, while its server may have streamed all along. And one read alone may not show a stream. */
 static enum rejoin_scope scope_of(struct node *n, service_id service)
 {
@@ -37,10 +44,7 @@ static enum rejoin_scope scope_of(struct node *n, service_id service)
         own->stuck_from_us = 0;
     else if (own->stuck_from_us == 0)
         own->stuck_from_us = node_now_us(n) + LOOK_US;
-    if (scope == REJOIN_OLD_PRIMARY && own->repoint == REPOINT_DUE)
-        return REJOIN_STUCK;
-    if (scope != REJOIN_STUCK || own->repoint == REPOINT_DUE ||
-        n->state->services[service].views[node_site(n)].left_behind)
+    if (scope != REJOIN_STUCK || must_repoint(n, service))
         return scope;
     return own->stuck_from_us != 0 && node_now_us(n) >= own->stuck_from_us ? REJOIN_STUCK : REJOIN_OLD_PRIMARY;
 }
@@ -62,7 +66,7 @@ static void follow_move(struct node *n, service_id service)
         return;
     }
     own->rejoin_for = n->state->services[service].primary;
-    own->repoint = REPOINT_NONE;
+    own->repointed = false;
     own->rejoin_us = 0;
     own->stuck_from_us = 0;
     own->rejoins_failed = own->rejoins_failed > 0; /* it is still stranded, but the pauses begin anew */
@@ -85,13 +89,11 @@ void node_rejoin_tick(struct node *n, service_id service)
         own->rejoins_failed = 0;
     if (receives(n, service))
         own->stuck_from_us = 0;
-    if (svc->views[node_site(n)].executor != n->config.self)
-        own->repoint = REPOINT_NONE;
-    else if (own->repoint == REPOINT_NONE && svc->views[node_site(n)].left_behind)
-        own->repoint = REPOINT_DUE;
+    if (!svc->views[node_site(n)].left_behind)
+        own->repointed = false;
     if (own->rejoin == REJOIN_NONE) {
         /* A server may stream although its rejoin has failed or was cut off by a restart. One more try removes what that one has left. */
-        bool looks_well = receives(n, service) && own->rejoins_failed == 0 && own->repoint != REPOINT_DUE;
+        bool looks_well = receives(n, service) && own->rejoins_failed == 0 && !must_repoint(n, service);
 
         if (objection(n, service) != NULL || (looks_well && own->rejoin_ruled_out) ||
             rejoin_announced(n->state, service, node_site(n),
@@ -146,7 +148,7 @@ void node_server_rejoined(struct node *n, service_id service, bool done)
         return;
     own->rejoin = REJOIN_NONE;
     if (done || (own->rejoins_failed == DOUBLINGS_MAX && receives(n, service))) /* a person may have led it there */
-        own->repoint = REPOINT_DONE;
+        own->repointed = true;
     own->rejoin_us = node_now_us(n) + (done ? LOOK_US : RETRY_US << own->rejoins_failed);
     own->rejoins_failed = done ? 0 : own->rejoins_failed < DOUBLINGS_MAX ? own->rejoins_failed + 1 : DOUBLINGS_MAX;
     holder_ask_now(&n->holder, service);

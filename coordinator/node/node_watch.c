@@ -25,6 +25,7 @@ struct node_look node_look_of(const struct node *n, const struct sight *sight, u
                                .put_off = sight->put_off,
                                .replayed_lsn = sight->replayed_lsn,
                                .streamed_lsn = sight->streamed_lsn,
+                               .follows_epoch = sight->follows_epoch,
                                .unnoticed_us = sight_unnoticed_us(sight, node_now_us(n)),
                                .config_version = config_version };
 }
@@ -38,6 +39,15 @@ static bool has_found_server(const struct node *n, service_id service, site_id s
            identity_is_at_address(&n->holder.services[service].identity);
 }
 
+/* The last move has left this node's server behind, and the log does not know yet that it has found the new primary. */
+static bool has_found_primary(const struct node *n, service_id service, site_id site, const struct node_look *look)
+{
+    const struct service *svc = &n->state->services[service];
+
+    return svc->views[site].left_behind && svc->views[site].executor == n->config.self && look->read &&
+           look->follows_epoch == svc->lease.epoch;
+}
+
 /* A function of its own: a command takes 84 KiB of stack, and a hardened build touches every page of a frame
  * at each call. */
 static void submit_opinion(struct node *n, service_id service, site_id site, const struct node_look *look)
@@ -45,9 +55,15 @@ static void submit_opinion(struct node *n, service_id service, site_id site, con
     struct command c;
 
     command_clear(&c, COMMAND_OPINION);
-    c.opinion =
-        (struct command_opinion){ n->config.self, look->config_version, service,
-                                  site,           look->opinion,        has_found_server(n, service, site, look) };
+    c.opinion = (struct command_opinion){
+        .node = n->config.self,
+        .config_version = look->config_version,
+        .service = service,
+        .site = site,
+        .opinion = look->opinion,
+        .beside_server = has_found_server(n, service, site, look),
+        .follows_epoch = has_found_primary(n, service, site, look) ? look->follows_epoch : 0,
+    };
     node_submit_unheeded(n, &c, REPORT_DEADLINE_MS, &n->services[service].reporting[site]);
 }
 
@@ -141,7 +157,8 @@ void node_look_changed(struct node *n, service_id service, site_id site)
     /* The last obstacle stands until the guard is asked again. NO_SOCKET does not: it would keep this node from being the executor, and only that one asks. */
     if (now.opinion.obstacle == OBSTACLE_UNKNOWN && view->opinions[slot].obstacle != OBSTACLE_NO_SOCKET)
         now.opinion.obstacle = view->opinions[slot].obstacle;
-    if (view_lacks(view, (unsigned)slot, &now.opinion, now.config_version) || has_found_server(n, service, site, &now))
+    if (view_lacks(view, (unsigned)slot, &now.opinion, now.config_version) ||
+        has_found_server(n, service, site, &now) || has_found_primary(n, service, site, &now))
         submit_opinion(n, service, site, &now);
 }
 

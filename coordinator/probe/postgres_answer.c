@@ -31,7 +31,8 @@
     "  THEN NOT EXISTS (SELECT FROM pg_stat_get_wal_senders() WHERE sync_priority IS DISTINCT FROM 0) END,"            \
     " (SELECT n FROM pg_wal_lsn_diff(pg_last_wal_receive_lsn(), '0/0') n"                                              \
     "  WHERE mod(n, current_setting('wal_block_size')::int) <> 0), current_setting('lease_guard.held', true),"         \
-    " (SELECT received_tli FROM pg_stat_wal_receiver),"
+    " (SELECT received_tli FROM pg_stat_wal_receiver), (SELECT sender_port || ' ' || sender_host FROM "                \
+    "pg_stat_wal_receiver),"
 
 /* The last canary is the newest row, not the one of the highest epoch: a cluster that was given up may have left rows behind.
  * A node whose clock was far ahead has left a row too, which must not hide those that were written since. */
@@ -66,6 +67,7 @@ enum column {
     STREAMED,
     HELD,
     RECEIVED_TIMELINE,
+    SENDER,
     OWN_CANARY,
     CANARY_EPOCH,
     COLUMN_COUNT
@@ -84,6 +86,17 @@ static uint64_t number(const struct pg_result *row, enum column column)
     return strtoull(cell(row, column), NULL, 10);
 }
 
+/* "PORT HOST". It is one column because each look at pg_stat_wal_receiver may meet another receiver. */
+static void read_sender(const char *text, struct postgres_view *view)
+{
+    char *host;
+    unsigned long port = strtoul(text, &host, 10);
+    bool whole =
+        port <= UINT16_MAX && host[0] == ' ' && text_copy(view->sender_host, sizeof view->sender_host, host + 1);
+
+    view->sender_port = whole ? (uint16_t)port : 0;
+}
+
 bool postgres_answer_read(const struct pg_result *row, struct postgres_view *view)
 {
     if (row->row_count != 1 || row->column_count != COLUMN_COUNT)
@@ -93,6 +106,7 @@ bool postgres_answer_read(const struct pg_result *row, struct postgres_view *vie
     view->held_lsn = number(row, HELD);
     view->received_lsn = number(row, RECEIVED);
     view->received_timeline = (uint32_t)number(row, RECEIVED_TIMELINE);
+    read_sender(cell(row, SENDER), view);
     view->receiver_streaming = strcmp(cell(row, STATUS), "streaming") == 0;
     view->replayed_lsn = number(row, REPLAYED);
     view->streamed_lsn = number(row, STREAMED);

@@ -111,11 +111,34 @@ def a_third_standby_that_comes_back_to_the_closed_old_primary_is_led_to_the_new_
 
 @scenario(suite="on-call", **THREE)
 def a_third_standby_that_has_missed_a_move_does_not_go_on_streaming_through_the_old_primary(stage: Stage) -> None:
-    lab, third = stage.lab, stage.lab.server("site-d")
+    """Its coordd restarts while it already streams, so only the log can remember that it must be led to the primary."""
+    lab, third, node, witness = stage.lab, stage.lab.server("site-d"), stage.lab.node("site-d"), stage.lab.node("site-c")
+
+    def await_ready_sites(*sites: str) -> None:
+        lab.until(lambda: tuple(site["site"] for site in witness.service()["sites"] if site.get("ready")) == sites, 60, f"only {sites} ready")
+
+    def restart_coordd() -> None:
+        node.kill()
+        logged = node.log.stat().st_size
+        node.start()
+        node.await_log("event=acting", logged, 60)
+
     third.execute("ALTER SYSTEM SET primary_slot_name = ''")  # the old primary drops the sites' slots
     third.stop()
-    lab.until(lambda: [site["site"] for site in lab.node("site-c").service()["sites"] if site.get("ready")] == ["site-b"], 60, "site-d missed")
-    lab.node("site-c").ctl_text("switchover", "site-b", timeout_s=120)
+    await_ready_sites("site-b")
+    witness.ctl_text("switchover", "site-b", timeout_s=120)
+    await_ready_sites("site-a")
+    witness.ctl_text("pause", "app")
     third.start()
+    await_ready_sites("site-a", "site-d")
+    stage.expect(lab.server("site-a").execute("SELECT state FROM pg_stat_replication") == [("streaming",)], "site-d streams through site-a")
+    restart_coordd()
+    witness.ctl_text("resume", "app")
     lab.until(lambda: lab.server("site-b").execute("SELECT state FROM pg_stat_replication") == [("streaming",)] * 2, 60, "both standbys streaming from site-b")
+    node.await_log("event=rejoined", timeout_s=60)
     await_whole(stage, "site-d")
+    lab.sql_writer("site-b").await_acks(200)  # its node has read it since
+    restart_coordd()
+    await_whole(stage, "site-d")
+    lab.sql_writer("site-b").await_acks(200)
+    stage.expect(node.log.read_text().count("event=rejoin_begins") == 1, "the log knows that it follows, so it is not pointed there again")

@@ -63,6 +63,7 @@ TEST(a_standby_streams_only_once_it_has_received_something)
     (void)pg_server_sql(&server, "CREATE TABLE streamed ()");
     assert_true(look(fresh, PATIENCE_MS).view.receiver_streaming);
     assert_int_equal(look(fresh, PATIENCE_MS).view.received_timeline, 1);
+    assert_int_equal(look(fresh, PATIENCE_MS).view.sender_port, server.port);
     pg_server_signal_wait(&standby, SIGINT);
     (void)snprintf(segment, sizeof segment, "%s/pg_wal/%s", server.data_dir,
                    pg_server_sql(&server, "SELECT pg_walfile_name(pg_switch_wal())"));
@@ -105,7 +106,7 @@ TEST(a_role_that_may_not_see_the_libraries_still_reads_the_rest)
 
 TEST(a_list_of_libraries_that_does_not_fit_counts_as_unknown)
 {
-    struct pg_result row = { .row_count = 1, .column_count = 18 };
+    struct pg_result row = { .row_count = 1, .column_count = 19 };
     struct postgres_view view = { .in_recovery = false };
     char list[sizeof view.setup.libraries + 1] = "";
 
@@ -115,6 +116,25 @@ TEST(a_list_of_libraries_that_does_not_fit_counts_as_unknown)
     list[sizeof list - 2] = 'a';
     assert_true(postgres_answer_read(&row, &view));
     assert_string_equal(view.setup.libraries, "");
+}
+
+TEST(a_sender_that_does_not_fit_counts_as_unknown)
+{
+    struct pg_result row = { .row_count = 1, .column_count = 19 };
+    struct postgres_view view = { .in_recovery = false };
+    char too_long[sizeof view.sender_host + 3] = "1 ";
+    const char *const unknown[] = { NULL, "5432", "70000 db", too_long };
+
+    memset(too_long + 2, 'a', sizeof view.sender_host);
+    for (size_t i = 0; i < sizeof unknown / sizeof unknown[0]; i++) {
+        row.cells[0][16] = "5432 /run/my db";
+        assert_true(postgres_answer_read(&row, &view));
+        assert_int_equal(view.sender_port, 5432);
+        assert_string_equal(view.sender_host, "/run/my db");
+        row.cells[0][16] = unknown[i];
+        assert_true(postgres_answer_read(&row, &view));
+        assert_int_equal(view.sender_port, 0);
+    }
 }
 
 TEST(a_canary_is_acknowledged_and_seen_by_reads)

@@ -12,6 +12,7 @@
 #define WORST_MOMENT_PPM 60000
 #define WORST_MOMENT_MAX_US 20000
 #define WIPE_PPM 200000 /* of the times that it is drawn */
+#define CHAIN_PPM 100000
 #define REBUILD_EVERY_US (2 * SIM_US_PER_S)
 #define CALM_MAX_US (120 * (int64_t)SIM_US_PER_S)
 #define CALM_SERVICE_US (4 * (int64_t)SIM_US_PER_S) /* more for each, since one is moved at a time */
@@ -553,6 +554,8 @@ void faults_run(struct world *w, const struct faults_options *o)
             fault_leader(w);
         else
             draw(w, o);
+        if (w->server_count > 2 && !w->options.leaders_only && sim_chance(s, CHAIN_PPM))
+            people_chain_standbys(faults_service(w));
         if (s->now_us >= rebuild_us) {
             rebuild_us = s->now_us + REBUILD_EVERY_US;
             rebuild_all(w);

@@ -25,6 +25,8 @@ void site_pause(struct world *w, site_id site, bool pause);
 /* Ends every fault at once and starts what is dead. */
 void faults_end(struct world *w);
 /* What a person does about servers that are of no use as they are: a diverged or stale primary becomes a standby of the primary again. */
+/* They let one standby stream from another, to spare the link to a far site. Nothing happens unless two stream. */
+void people_chain_standbys(struct world_service *ws);
 void people_rebuild(struct world_service *ws);
 
 /* After faults_run: the standbys of one service receive nothing for long, and its primary is lost. Nothing is repaired. */

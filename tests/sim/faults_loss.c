@@ -61,14 +61,17 @@ static void lose(struct server *primary)
 void faults_starve_and_lose(struct world *w)
 {
     struct world_service *ws = faults_service(w);
-    int64_t allowed_us = world_loss_allowed_us(ws);
-    int64_t starved_us = allowed_us + sim_between(w->sim, 0, allowed_us / 2);
-    int64_t cut_us = sim_chance(w->sim, 600000) ? starved_us : sim_between(w->sim, starved_us / 3, starved_us);
+    int64_t allowed_us, starved_us, cut_us;
     bool paused = sim_chance(w->sim, 400000);
     struct server *primary;
 
     people_rebuild(ws);
+    if (sim_chance(w->sim, 500000))
+        people_chain_standbys(ws);
     world_run(w, READY_US);
+    allowed_us = world_loss_allowed_us(ws);
+    starved_us = allowed_us + sim_between(w->sim, 0, allowed_us / 2);
+    cut_us = sim_chance(w->sim, 600000) ? starved_us : sim_between(w->sim, starved_us / 3, starved_us);
     w->faults_last = true;
     if (paused) {
         people_set(ws, SERVICE_PAUSE);

@@ -13,6 +13,16 @@ class Mutant:
 
 # Found by sim_world, seed by seed.
 BY_SEEDS = {
+    'any_stream_ends_left_behind': Mutant(
+        'a standby that streams through another one counts as having found the new primary',
+        (
+            ('coordinator/core/sight.c', 'view->receiver_streaming && sender_is_primary(svc, view) &&', 'view->receiver_streaming &&'),
+        )),
+    'old_primary_is_not_left_behind': Mutant(
+        'the site that a move leaves is never pointed at the new primary while it streams',
+        (
+            ('coordinator/core/fsm_lease.c', '(site != from || svc->config.site_count > 2)', 'site != from'),
+        )),
     'promote_without_certificate': Mutant(
         'PROMOTE is applied, and proposed, without proof',
         (
@@ -381,6 +391,11 @@ BY_OTHER_SERVICE = {
 
 # Found by test_missed: in most seeds the log's count and the node's make up for each other.
 BY_MISSED = {
+    'any_keepalive_counts': Mutant(
+        'keepalives from another standby show that nothing is missed',
+        (
+            ('coordinator/core/sight.c', '(sender_is_primary(svc, view) && svc->mark.lsn != 0', '(svc->mark.lsn != 0'),
+        )),
     'silence_not_counted': Mutant(
         'the time until a silent stream is noticed does not count as missed',
         (

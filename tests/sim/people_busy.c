@@ -253,6 +253,24 @@ static const struct member *without_vote(const struct state *s)
     return NULL;
 }
 
+void people_chain_standbys(struct world_service *ws)
+{
+    struct world *w = ws->world;
+    struct server *far = &ws->servers[sim_random(w->sim, w->server_count)];
+
+    if (far->site == ws->primary)
+        far = &ws->servers[(far->site + 1) % w->server_count];
+    for (const struct server *near = ws->servers; near < ws->servers + w->server_count; near++) {
+        if (near == far || near->site == ws->primary || near->upstream != ws->primary || !server_streams(near) ||
+            !server_streams(far) || far->severed)
+            continue;
+        sim_note(w->sim, "server %u of service %u streams through server %u", far->site, ws->number, near->site);
+        server_point_at(far, near->site);
+        far->is_led_by_hand = true;
+        return;
+    }
+}
+
 bool people_have_edited(const struct world_service *ws)
 {
     const struct service_config *config = &world_service(ws)->config;

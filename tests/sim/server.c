@@ -22,6 +22,8 @@ void server_init(struct server *s, struct world_service *service, site_id site, 
     s->clock.rate_ppm = world_draw_ppm(w);
     s->system = w->options.one_system ? 1 : service->number + 1u;
     s->at_address = s;
+    s->in_recovery = site != service->home;
+    s->upstream = s->in_recovery ? service->home : SITE_NONE;
     s->wal.timeline = 1;
     for (unsigned i = 0; i < NODES_MAX; i++)
         s->wal.canary_ms[i] = -1;
@@ -30,6 +32,12 @@ void server_init(struct server *s, struct world_service *service, site_id site, 
 int64_t server_now_us(const struct server *s)
 {
     return sim_clock_now_us(s->world->sim, &s->clock);
+}
+
+bool server_streams(const struct server *s)
+{
+    return s->running && s->in_recovery && s->streamed_us != INT64_MIN &&
+           server_now_us(s) - s->streamed_us < STREAMING_US;
 }
 
 bool server_passes(const struct server *s)
@@ -120,7 +128,7 @@ static void on_wal(void *receiver, unsigned from, const void *data, size_t size_
     ASSERT(size_bytes == sizeof(*wal));
     if (s->site == s->service->primary) /* a copy of it, with its settings, has taken its slot at the old primary */
         server_confirm(s, sender, wal);
-    if (!s->running || !s->in_recovery || s->severed || !server_follows(s, wal))
+    if (!s->running || !s->in_recovery || s->severed || s->upstream != sender->site || !server_follows(s, wal))
         return;
     s->primary_lsn = wal->lsn;
     if (s->lagging)
@@ -135,13 +143,14 @@ static int64_t wal_every_us(const struct world *w)
     return WAL_EVERY_US > write_every_us(w) ? WAL_EVERY_US : write_every_us(w);
 }
 
+/* A standby hands on what it has, too. */
 static void push(struct server *s)
 {
     struct world *w = s->world;
 
-    for (unsigned i = 0; !s->in_recovery && !s->firewalled && i < w->server_count; i++) {
+    for (unsigned i = 0; !s->firewalled && i < w->server_count; i++) {
         struct server *to = &s->service->servers[i];
-        if (to != s && to->running)
+        if (to->upstream == s->site && to->running)
             (void)net_send(&w->net, s->host, to->host, &to->process, on_wal, to, &s->wal, sizeof(s->wal));
     }
 }
@@ -239,11 +248,21 @@ void server_end(struct server *s)
     s->ended = true;
 }
 
-void server_follow(struct server *s)
+void server_point_at(struct server *s, site_id upstream)
+{
+    if (s->upstream != upstream) {
+        s->connection++;
+        s->streamed_us = INT64_MIN;
+    }
+    s->upstream = upstream;
+    s->severed = false;
+}
+
+void server_follow(struct server *s, site_id upstream)
 {
     s->switched_off = false;
     s->in_recovery = true;
-    s->severed = false;
+    server_point_at(s, upstream);
     server_start(s);
 }
 
@@ -285,7 +304,7 @@ void server_rebuild(struct server *s, const struct server *from)
         server_kill(s);
     s->half_written = false;
     s->wal = from->wal;
-    server_follow(s);
+    server_follow(s, from->site);
 }
 
 bool guard_open(struct server *s, instance_id instance, epoch_t epoch, int64_t t0_us, uint32_t hold_ms)

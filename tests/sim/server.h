@@ -60,8 +60,10 @@ struct server {
     bool logins_wait;       /* the nodes have no time to log in here (probe/login_pace) */
     bool firewalled;        /* serves its own host only; the node beside it is still reached */
     bool refuses_probes;    /* their login; the clients get in */
+    bool is_led_by_hand;    /* since the last move, people have chained it, or left it out of the services file */
     bool glass_file;        /* left in the directory of a stopped one */
     bool severed;           /* by level: survives a restart */
+    site_id upstream;       /* whom its primary_conninfo names, which may be a standby; SITE_NONE: nobody */
     /* By a person who vouched for it. It does not start as a primary while a promotion may depend on that. */
     bool switched_off;
     bool host_dead;   /* the whole site: nobody answers, not even with a refusal */
@@ -105,8 +107,10 @@ void server_start_without_guard(struct server *s);
 void server_kill(struct server *s);
 /* In order: whoever receives from it is sent its last record before it is gone. */
 void server_end(struct server *s);
-/* As a standby, with what it holds. */
-void server_follow(struct server *s);
+/* Starts as a standby of `upstream`, with what it holds. */
+void server_follow(struct server *s, site_id upstream);
+/* A standby's primary_conninfo is written anew. */
+void server_point_at(struct server *s, site_id upstream);
 /* The process, or the whole host, stands still; then goes on with its clock where true time is. */
 void server_pause(struct server *s);
 void server_resume(struct server *s);
@@ -116,6 +120,8 @@ void server_promote(struct server *s, uint32_t reserved);
 void server_rebuild(struct server *s, const struct server *from);
 
 int64_t server_now_us(const struct server *s);
+/* Its WAL receiver is connected. */
+bool server_streams(const struct server *s);
 /* Would a write be acknowledged at this instant? */
 bool server_passes(const struct server *s);
 /* One write. False: refused, or not possible now. Where a partner is required, true is all that a canary gets: clients wait for its confirmation. */

@@ -260,9 +260,9 @@ static void on_rejoined(void *ctx)
                 !may_be_newer(s, primary) && (s->world->faults_last || sim_chance(s->world->sim, REJOIN_PPM));
 
     if (done && !s->running && !s->half_written)
-        server_follow(s);
+        server_follow(s, r->primary);
     else if (done && s->in_recovery && !s->half_written)
-        s->severed = false;
+        server_point_at(s, r->primary);
     else if (done)
         server_rebuild(s, primary);
     arena_enter(&r->node->arena);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/text.h"
 
 struct look_request {
     unsigned node;
@@ -137,6 +138,15 @@ static void on_reply(void *receiver, unsigned from, const void *data, size_t siz
         look_ended(watch, slot, reply->request.refused ? NULL : reply);
 }
 
+/* Its commits wait for a standby, and that one is not connected. */
+static bool misses_standby(const struct server *s)
+{
+    const struct server *partner = world_server(s->service, s->slot.site);
+
+    return s->partner.required && !s->in_recovery &&
+           (partner == NULL || partner->upstream != s->site || !server_streams(partner));
+}
+
 static void on_request(void *receiver, unsigned from, const void *data, size_t size_bytes)
 {
     struct server *s = receiver;
@@ -161,8 +171,8 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
                                 .replayed_lsn = s->in_recovery ? s->wal.lsn : 0,
                                 .streamed_lsn = s->in_recovery ? s->wal.lsn : 0,
                                 .received_timeline = s->in_recovery ? s->wal.timeline : 0,
-                                .receiver_streaming = s->in_recovery && s->streamed_us != INT64_MIN &&
-                                                      server_now_us(s) - s->streamed_us < STREAMING_US,
+                                .receiver_streaming = server_streams(s),
+                                .misses_standby = misses_standby(s),
                                 .canary_own_written_ms = s->wal.canary_ms[reply.request.node],
                                 .canary_epoch = s->in_recovery || reply.request.canary ? 0 : s->wal.canary_epoch,
                                 .timeline = s->in_recovery ? 0 : s->wal.timeline,
@@ -172,6 +182,10 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
                                     s->guard.break_glass && !s->unguarded && !s->in_recovery ? s->wal.timeline : 0,
                                 .reached = true,
                                 .guard_closed = reply.request.canary && reply.canary != PROBE_OK };
+    if (reply.view.receiver_streaming) {
+        text_set(reply.view.sender_host, sizeof reply.view.sender_host, "host-%u", s->upstream);
+        reply.view.sender_port = s->service->servers[s->upstream].port;
+    }
     if (n->process.life == reply.request.node_life)
         (void)net_send(&s->world->net, s->host, n->host, &n->process, on_reply, n, &reply, sizeof(reply));
 }

@@ -115,6 +115,28 @@ static void repair(struct world_service *ws)
     }
 }
 
+static const struct server *misled_standby(const struct world_service *ws)
+{
+    for (const struct server *s = ws->servers; s < ws->servers + ws->world->server_count; s++)
+        if (s->site != ws->primary && !s->is_led_by_hand && (s->upstream != ws->primary || s->severed))
+            return s;
+    return NULL;
+}
+
+/* A standby that streams through another one looks well, but stops with that one, and cannot confirm a synchronous write. */
+static void expect_direct_streams(struct world_service *ws)
+{
+    struct world *w = ws->world;
+    const struct server *s;
+
+    for (unsigned second = 0; !w->sim->failed && can_be_ok(w) && (s = misled_standby(ws)) != NULL; second++) {
+        if (second == REPAIR_S)
+            sim_fail(w->sim, "server %u of service %u still follows site %d, not the primary; status says: %s", s->site,
+                     ws->number, (int)s->upstream, best_status(ws).summary);
+        run_a_second(w);
+    }
+}
+
 static void add_a_flaw(struct world_service *ws)
 {
     struct world *w = ws->world;
@@ -254,6 +276,9 @@ bool status_check(struct world *w)
     w->faults_last = true;
     w->options.step_fails_ppm = 0;
     repair(ws);
+    expect_direct_streams(ws);
+    if (w->server_count > 2 && sim_chance(w->sim, 300000))
+        people_chain_standbys(ws);
     for (unsigned i = 0; i < flaws; i++)
         add_a_flaw(ws);
     let_the_nodes_notice(ws);

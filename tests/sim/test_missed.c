@@ -137,6 +137,34 @@ TEST(the_log_counts_renewals_that_are_handed_on)
     }
 }
 
+/* Renewals that are handed on carry no new position, so the far standby seems to have everything, and its keepalives go on. Sites 0 to 2 have servers. */
+TEST(keepalives_from_another_standby_do_not_hide_a_gap)
+{
+    struct world_options options = world_options_default();
+
+    options.data_sites = 3;
+    options.node_count = 5;
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = boot(create_with(seed, &options));
+
+        server_point_at(&service(w)->servers[2], 1);
+        command_clear(w->scratch, COMMAND_LEAD);
+        w->scratch->lead.node = w->nodes[3]->id;
+        (void)world_operator(w);
+        world_run(w, 5 * SIM_US_PER_S);
+        cut_primary_from(w, 3);
+        cut_primary_from(w, 4);
+        world_run(w, 3 * SIM_US_PER_S);
+        service(w)->servers[0].firewalled = true;
+        world_run(w, 4 * TOO_LONG_US);
+        site_kill(w, 0);
+        world_run(w, 10 * SIM_US_PER_S);
+        if (service(w)->primary != 0)
+            sim_fail(w->sim, "the primary is site %u", service(w)->primary);
+        end(w);
+    }
+}
+
 enum glass_end { CRASHES, CRASHES_WITH_ITS_NODE, RESTARTS_WHOLE, RENEWS, GLASS_ENDS };
 
 /* The other sites are lost, and a person breaks the glass at the primary. */

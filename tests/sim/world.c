@@ -59,7 +59,6 @@ static void create_service(struct world *w, unsigned number)
     ws->dns.site = SITE_NONE;
     for (unsigned i = 0; i < w->server_count; i++) {
         server_init(&ws->servers[i], ws, (site_id)i, i);
-        ws->servers[i].in_recovery = i != world_first_primary(w, number);
         ws->servers[i].wal.lsn = 1000;
     }
 }

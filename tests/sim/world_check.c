@@ -152,13 +152,25 @@ static bool may_lose_nothing(const struct world_service *ws, const struct servic
     return ws->lossless && ((svc->operation.overrides >> GATE_GAP) & 1u) == 0 && !glass_may_explain(ws);
 }
 
+/* A standby that streams from another standby goes on getting keepalives, so its node notices a gap as late as a real one does. */
+static int64_t lag_allowed_us(const struct world_service *ws)
+{
+    int64_t lag_us = (int64_t)ws->world->options.max_lag_ms * SIM_US_PER_MS;
+
+    for (const struct server *s = ws->servers; s < ws->servers + ws->world->server_count; s++)
+        if (s->in_recovery && s->upstream != SITE_NONE && ws->servers[s->upstream].in_recovery &&
+            lag_us < SIGHT_NO_WAL_US)
+            return SIGHT_NO_WAL_US;
+    return lag_us;
+}
+
 /* The standby's node notices that nothing arrives. The log then counts max_lag_seconds, at 15/16 of real time at the least. The last renewal within that
  * count lets the primary write for one more ttl. The measurement may be one sample too long. */
 int64_t world_loss_allowed_us(const struct world_service *ws)
 {
     const struct world_options *o = &ws->world->options;
     int64_t notice_us = (int64_t)o->timing.probe_fall * o->timing.probe_interval_ms * SIM_US_PER_MS;
-    int64_t count_us = (int64_t)o->max_lag_ms * SIM_US_PER_MS * 16 / 15;
+    int64_t count_us = lag_allowed_us(ws) * 16 / 15;
 
     return notice_us + count_us + (int64_t)ws->ttl_ms * SIM_US_PER_MS + HISTORY_EVERY_US;
 }
@@ -420,6 +432,15 @@ static void follow_removal(struct world *w, const struct state *s, const struct 
     }
 }
 
+static void note_who_leads(struct world_service *ws, const struct service *svc)
+{
+    for (struct server *s = ws->servers; s < ws->servers + ws->world->server_count; s++)
+        if (ws->primary != SITE_NONE && (!svc->present || service_config_site(&svc->config, s->site) == NULL))
+            s->is_led_by_hand = true;
+        else if (svc->primary != ws->primary)
+            s->is_led_by_hand = s->is_led_by_hand && ws->removed;
+}
+
 /* The first to apply an entry tells what the log has decided. */
 static void on_new_entry(struct world *w, const struct simnode *n, uint64_t index, const struct command *c,
                          bool accepted)
@@ -448,8 +469,10 @@ static void on_new_entry(struct world *w, const struct simnode *n, uint64_t inde
     about = accepted ? service_of(w, n->node.state, c) : NULL;
     if (about != NULL)
         follow_ends(about, &n->node.state->services[about->number], c);
-    for (unsigned i = 0; i < w->service_count; i++)
-        follow_service(&w->services[i], n->node.state, index, c);
+    for (struct world_service *ws = w->services; ws < w->services + w->service_count; ws++) {
+        note_who_leads(ws, &n->node.state->services[ws->number]);
+        follow_service(ws, n->node.state, index, c);
+    }
     if (w->on_entry != NULL)
         w->on_entry(w, index, c, n->node.state);
 }

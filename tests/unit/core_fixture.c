@@ -266,12 +266,23 @@ bool core_opinion(struct core *k, node_id node, site_id site, enum opinion_word 
     return core_apply(k);
 }
 
+bool core_follows(struct core *k, site_id site)
+{
+    core_command(k, COMMAND_OPINION)->opinion =
+        (struct command_opinion){ .node = core_app(k)->views[site].executor,
+                                  .service = APP,
+                                  .site = site,
+                                  .opinion = *service_own_opinion(&k->state, core_app(k), site),
+                                  .follows_epoch = core_app(k)->lease.epoch };
+    return core_apply(k);
+}
+
 bool core_canary(struct core *k, node_id node, enum role role, enum canary canary)
 {
     const struct opinion opinion = { .word = OPINION_UP, .role = role, .canary = canary, .obstacle = OBSTACLE_NONE };
 
     core_command(k, COMMAND_OPINION)->opinion =
-        (struct command_opinion){ node, k->state.config_version, APP, A, opinion, false };
+        (struct command_opinion){ node, k->state.config_version, APP, A, opinion, false, 0 };
     return core_apply(k);
 }
 

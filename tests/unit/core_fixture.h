@@ -81,6 +81,8 @@ bool core_heard(struct core *k, node_id node, bool heard);
 bool core_opinion(struct core *k, node_id node, site_id site, enum opinion_word word, enum role role, uint8_t kinds);
 bool core_canary(struct core *k, node_id node, enum role role, enum canary canary); /* at site A, which is up */
 bool core_ready(struct core *k, site_id site, bool ready); /* by the site's own node, which sees a standby that is up */
+/* The site's executor has seen its server stream from the primary itself. */
+bool core_follows(struct core *k, site_id site);
 bool core_grant(struct core *k, site_id site, bool enforcing);
 bool core_renew(struct core *k, bool enforcing);
 bool core_renew_as(struct core *k, node_id node, epoch_t epoch, instance_id instance, uint32_t ttl_ms);

@@ -530,7 +530,7 @@ TEST_ON(a_new_address_accuses_nobody_before_somebody_was_seen_there, struct core
     assert_accepted(core_configure(k, &config), k);
     assert_automatic_no(k, GATE_ADDRESS, "port 1, which is new in configuration 2");
     core_command(k, COMMAND_OPINION)->opinion =
-        (struct command_opinion){ NODE_B, 1, APP, A, { .word = OPINION_UP }, false };
+        (struct command_opinion){ NODE_B, 1, APP, A, { .word = OPINION_UP }, false, 0 };
     assert_accepted(core_apply(k), k); /* seen at the old one: it was under way */
     assert_int_equal(automatic(k, B) & BIT(GATE_ADDRESS), BIT(GATE_ADDRESS));
     assert_accepted(core_opinion(k, NODE_B, A, OPINION_UP, ROLE_PRIMARY, 0), k);

@@ -38,7 +38,7 @@ TEST_ON(nor_does_an_overtaken_renewal_make_a_lease_enforced, struct core *k)
     late.renew.enforcement.enforcing = true;
     late.renew.enforcement.known_index = k->state.applied_index;
     core_command(k, COMMAND_OPINION)->opinion = (struct command_opinion){
-        NODE_A, k->state.config_version, APP, A, { .word = OPINION_UP, .obstacle = OBSTACLE_OPEN }, false
+        NODE_A, k->state.config_version, APP, A, { .word = OPINION_UP, .obstacle = OBSTACLE_OPEN }, false, 0
     };
     assert_accepted(core_apply(k), k);
     k->command = late;

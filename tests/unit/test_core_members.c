@@ -542,7 +542,8 @@ static bool finds_canary_at_b(struct core *k, epoch_t epoch, uint32_t timeline)
         0,
         B,
         { .word = OPINION_UP, .role = ROLE_PRIMARY, .later_timeline = timeline, .later_epoch = epoch },
-        false
+        false,
+        0
     };
     assert_accepted(core_apply(k), k);
     return core_app(k)->views[B].stands_in;
@@ -570,7 +571,7 @@ TEST_ON(a_canary_of_a_forgotten_epoch_makes_a_stand_in, struct core *k)
     assert_false(finds_canary_at_b(k, 0, 0) || finds_canary_at_b(k, epoch + GENERATION_EPOCHS, 4));
     app->views[B].executor = NODE_B;
     core_command(k, COMMAND_OPINION)->opinion = (struct command_opinion){
-        NODE_B, app->config_version, 0, B, { .word = OPINION_UP, .role = ROLE_STANDBY, .streaming = true }, false
+        NODE_B, app->config_version, 0, B, { .word = OPINION_UP, .role = ROLE_STANDBY, .streaming = true }, false, 0
     };
     assert_accepted(core_apply(k), k);
     assert_int_equal(app->views[B].forgotten_epoch, 0); /* it was rebuilt */

@@ -46,7 +46,7 @@ static void see_writes(struct core *k)
     };
 
     core_command(k, COMMAND_OPINION)->opinion =
-        (struct command_opinion){ NODE_A + site, k->state.config_version, APP, site, says, false };
+        (struct command_opinion){ NODE_A + site, k->state.config_version, APP, site, says, false, 0 };
     assert_accepted(core_apply(k), k);
 }
 
@@ -422,7 +422,7 @@ TEST_ON(a_partner_that_fails_while_renewals_are_handed_on_is_an_outage, struct c
     see_writes(k); /* the canary waits for no partner */
     assert_true(core_app(k)->outage.lasts);
     core_command(k, COMMAND_OPINION)->opinion =
-        (struct command_opinion){ NODE_A, k->state.config_version, APP, B, back, false };
+        (struct command_opinion){ NODE_A, k->state.config_version, APP, B, back, false, 0 };
     assert_accepted(core_apply(k), k);
     assert_false(core_app(k)->outage.lasts);
 }
@@ -435,7 +435,7 @@ static void try_logins(struct core *k, node_id node, bool hang)
 
     *(hang ? &says.kinds_failed : &says.kinds_up) = 1u << KIND_DATABASE;
     core_command(k, COMMAND_OPINION)->opinion =
-        (struct command_opinion){ node, k->state.config_version, APP, A, says, false };
+        (struct command_opinion){ node, k->state.config_version, APP, A, says, false, 0 };
     assert_accepted(core_apply(k), k);
 }
 

@@ -68,7 +68,7 @@ TEST_ON(the_severed_partner_is_proof_while_the_lease_still_runs, struct core *k)
     assert_false(core_app(k)->partner.in_sync);
     assert_accepted(core_ready(k, C, false), k);
     assert_int_equal(rejoin_scope(&k->state, APP, C, 0), REJOIN_STUCK); /* it is told of the new primary at once */
-    assert_accepted(core_ready(k, C, true), k);
+    assert_accepted(core_follows(k, C), k);
     assert_accepted(core_ready(k, C, false), k);
     assert_int_equal(rejoin_scope(&k->state, APP, C, 0), REJOIN_OLD_PRIMARY); /* now the primary may be what is lost */
 }

@@ -9,7 +9,7 @@ AROUND_EACH_TEST(core_setup, core_teardown);
 static void b_reports(struct core *k, enum role role, enum obstacle obstacle)
 {
     core_command(k, COMMAND_OPINION)->opinion = (struct command_opinion){
-        NODE_B, k->state.config_version, APP, B, { .word = OPINION_UP, .role = role, .obstacle = obstacle }, false
+        NODE_B, k->state.config_version, APP, B, { .word = OPINION_UP, .role = role, .obstacle = obstacle }, false, 0
     };
     assert_accepted(core_apply(k), k);
 }
@@ -113,7 +113,8 @@ static void glass_is_seen(struct core *k, uint32_t timeline)
                                   APP,
                                   B,
                                   { .word = OPINION_UP, .role = ROLE_PRIMARY, .glass_timeline = timeline },
-                                  false };
+                                  false,
+                                  0 };
     assert_accepted(core_apply(k), k);
 }
 

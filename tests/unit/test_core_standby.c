@@ -17,7 +17,8 @@ static bool b_says(struct core *k, bool streaming)
                                   APP,
                                   B,
                                   { .word = OPINION_UP, .role = ROLE_STANDBY, .ready = true, .streaming = streaming },
-                                  false };
+                                  false,
+                                  0 };
     return core_apply(k);
 }
 
@@ -172,16 +173,85 @@ TEST_ON(a_late_word_of_a_silent_node_does_not_show_that_it_receives, struct core
     assert_false(standby_receives(&k->state, core_app(k), B));
 }
 
-static bool streams_at(struct sight *standby, const struct service *svc, int64_t at_s, uint64_t lsn)
+static struct postgres_view stream_from_a(const struct service *svc, uint64_t lsn)
+{
+    return (struct postgres_view){ .in_recovery = true,
+                                   .received_lsn = lsn,
+                                   .received_timeline = 1,
+                                   .receiver_streaming = true,
+                                   .sender_host = "127.0.0.1",
+                                   .sender_port = service_config_site(&svc->config, A)->port };
+}
+
+static bool streams_with(struct sight *standby, const struct service *svc, int64_t at_s, struct postgres_view view)
 {
     const struct look_begun begun = { .look = LOOK_READ_PERSISTENT, .begun_us = at_s * 1000000 };
-    const struct probe_result read = {
-        .outcome = PROBE_OK,
-        .view = { .in_recovery = true, .received_lsn = lsn, .received_timeline = 1, .receiver_streaming = true }
-    };
 
-    assert_true(sight_take(standby, svc, &begun, &read, 0));
+    assert_true(sight_take(standby, svc, &begun, &(struct probe_result){ .outcome = PROBE_OK, .view = view }, 0));
     return observer_opinion(&standby->observer).streaming;
+}
+
+static bool streams_at(struct sight *standby, const struct service *svc, int64_t at_s, uint64_t lsn)
+{
+    return streams_with(standby, svc, at_s, stream_from_a(svc, lsn));
+}
+
+TEST_ON(only_the_primarys_own_keepalives_show_that_nothing_is_missed, struct core *k)
+{
+    struct service *svc = core_app(k);
+    struct sight_shared shared = { .primary = A };
+    struct postgres_view direct = stream_from_a(svc, 100), other_port = direct, other_host = direct;
+    struct sight standby;
+
+    svc->mark = (struct mark){ .timeline = 1, .lsn = 100 };
+    other_port.sender_port++;
+    other_host.sender_host[0] = '2';
+    sight_init(&standby, &shared, B);
+    assert_true(streams_with(&standby, svc, 1, direct));
+    assert_false(streams_with(&standby, svc, 2, other_port));
+    assert_false(streams_with(&standby, svc, 3, other_host));
+}
+
+TEST_ON(a_standby_follows_once_it_streams_the_new_timeline_from_the_primary_itself, struct core *k)
+{
+    struct service *svc = core_app(k);
+    struct sight_shared shared = { .primary = A, .primary_read = true };
+    struct postgres_view direct = stream_from_a(svc, 100), others[] = { direct, direct, direct };
+    struct sight standby;
+
+    svc->mark = (struct mark){ .timeline = 2, .lsn = 100 };
+    direct.received_timeline = others[1].received_timeline = others[2].received_timeline = 2;
+    others[1].sender_port++;
+    others[2].receiver_streaming = false;
+    sight_init(&standby, &shared, B);
+    for (unsigned i = 0; i < 3; i++) {
+        (void)streams_with(&standby, svc, 1, direct);
+        assert_int_equal(standby.follows_epoch, svc->lease.epoch);
+        (void)streams_with(&standby, svc, 1, others[i]);
+        assert_int_equal(standby.follows_epoch, 0);
+    }
+}
+
+static bool stays_left_behind(struct core *k, node_id node, epoch_t follows_epoch)
+{
+    core_command(k, COMMAND_OPINION)->opinion = (struct command_opinion){
+        .node = node, .service = APP, .site = B, .opinion.streaming = true, .follows_epoch = follows_epoch
+    };
+    assert_accepted(core_apply(k), k);
+    return core_app(k)->views[B].left_behind;
+}
+
+TEST_ON(a_standby_is_left_behind_until_its_executor_has_seen_it_follow_in_this_epoch, struct core *k)
+{
+    const epoch_t epoch = ++core_app(k)->lease.epoch;
+
+    k->state.epoch_counter = epoch;
+    core_app(k)->views[B].left_behind = true;
+    assert_accepted(b_says(k, false), k);
+    assert_true(stays_left_behind(k, NODE_B, 0));
+    assert_true(stays_left_behind(k, NODE_B, epoch - 1));
+    assert_true(stays_left_behind(k, NODE_C, epoch));
+    assert_false(stays_left_behind(k, NODE_B, epoch));
 }
 
 TEST_ON(keepalives_alone_are_no_wal_while_the_lag_cannot_be_measured, struct core *k)

@@ -542,8 +542,8 @@ TEST_ON(only_the_server_that_it_has_shut_down_counts_as_ended, struct core *k)
     assert_true(switchover_ends_server(core_app(k), A));
     assert_true(switchover_ended_server(&k->state, APP, A));
     assert_false(switchover_ended_server(&k->state, APP, C));
-    assert_accepted(core_ready(k, A, false), k); /* it runs as a standby */
-    assert_int_equal(rejoin_scope(&k->state, APP, A, 0), REJOIN_OLD_PRIMARY);
+    assert_accepted(core_ready(k, A, false), k); /* it runs as a standby, perhaps of C */
+    assert_int_equal(rejoin_scope(&k->state, APP, A, 0), REJOIN_STUCK);
     assert_accepted(core_ready(k, A, true), k);
     assert_false(switchover_ended_server(&k->state, APP, A));
 }

@@ -1,4 +1,4 @@
-/* When a node points a standby that a move has left behind at the new primary. */
+/* When a node makes its server follow a new primary, and when it gives that up. */
 #include "core_fixture.h"
 
 #include "node/node_parts.h"
@@ -81,7 +81,6 @@ TEST_ON(repointing_is_given_up_after_five_tries_but_only_while_the_server_receiv
     for (int64_t unreceived_ms = 0; unreceived_ms <= 1; unreceived_ms++) {
         struct site_view *view = leave_behind(k);
 
-        view->left_behind = false; /* its stream has ended once, and has come back */
         view->unreceived_ms = unreceived_ms;
         for (unsigned i = 0; i < 5; i++) {
             assert_int_equal(next_look(), REJOIN_STUCK);
@@ -91,13 +90,72 @@ TEST_ON(repointing_is_given_up_after_five_tries_but_only_while_the_server_receiv
     }
 }
 
-TEST_ON(a_node_does_not_repoint_what_another_executor_has_seen_to, struct core *k)
+TEST_ON(a_node_does_not_repoint_what_the_log_knows_to_follow, struct core *k)
+{
+    leave_behind(k)->left_behind = false;
+    assert_int_equal(next_look(), REJOIN_UNFINISHED);
+}
+
+/* The service has moved away and back between two ticks. */
+TEST_ON(a_standby_is_repointed_each_time_that_it_is_left_behind, struct core *k)
 {
     struct site_view *view = leave_behind(k);
 
-    view->executor = NODE_C;
+    end_rejoin(true);
     view->left_behind = false;
-    node_rejoin_tick(&n, APP);
-    view->executor = NODE_B;
     assert_int_equal(next_look(), REJOIN_UNFINISHED);
+    view->left_behind = true;
+    assert_int_equal(next_look(), REJOIN_STUCK);
+}
+
+/* A person has repaired the server and failed back before the next try. The verdict on a silent guard needs OBSTACLE_SILENT. */
+TEST_ON(a_failed_rejoin_is_forgotten_when_the_site_is_the_primary_again, struct core *k)
+{
+    n = (struct node){ .config = { .self = NODE_B, .site = "site-b" }, .services[APP].rejoins_failed = 1 };
+    n.state = &k->state;
+    node_rejoin_tick(&n, APP);
+    assert_int_equal(node_rejoin_obstacle(&n, APP, OBSTACLE_SILENT), OBSTACLE_STRANDED);
+    core_ready_to_follow(k);
+    node_rejoin_tick(&n, APP);
+    assert_int_equal(node_rejoin_obstacle(&n, APP, OBSTACLE_SILENT), OBSTACLE_SILENT);
+}
+
+static void count_cancels(void *count, service_id service)
+{
+    (void)service;
+    ++*(unsigned *)count;
+}
+
+TEST_ON(a_rejoin_does_not_stay_with_a_primary_that_was_replaced, struct core *k)
+{
+    unsigned count = 0;
+
+    n = (struct node){ .config = { .self = NODE_C, .site = "site-c" }, .services[APP].rejoin = REJOIN_RUNS };
+    n.state = &k->state;
+    n.ports = (struct node_ports){ .ctx = &count, .now_us = zero, .wake = wake, .rejoin_cancel = count_cancels };
+    node_rejoin_tick(&n, APP);
+    assert_int_equal(count, 0);
+    core_ready_to_follow(k);
+    node_rejoin_tick(&n, APP);
+    assert_int_equal(count, 1);
+    node_server_rejoined(&n, APP, false);
+    node_rejoin_tick(&n, APP);
+    assert_int_equal(n.services[APP].rejoin_us, 0);
+}
+
+TEST_ON(a_persons_rejoin_that_meets_an_election_is_not_used_up, struct core *k)
+{
+    struct node_service *own = &n.services[APP];
+
+    n = (struct node){ .config = { .self = NODE_B, .site = "site-b" }, .ports.now_us = zero }; /* it knows no leader */
+    n.state = &k->state;
+    *own = (struct node_service){ .rejoin = REJOIN_ANNOUNCED, .rejoin_order_ms = 77 };
+    node_rejoin_tick(&n, APP);
+    assert_true(own->rejoin == REJOIN_NONE && own->rejoin_order_ms == 0);
+    *own = (struct node_service){ .rejoin = REJOIN_LOOKS, .rejoin_order_ms = 77 };
+    node_server_is_old(&n, APP, true, 0);
+    assert_true(own->rejoin == REJOIN_NONE && own->rejoin_order_ms == 0);
+    *own = (struct node_service){ .rejoin = REJOIN_LOOKS, .rejoin_order_ms = 77 };
+    node_server_is_old(&n, APP, false, 0);
+    assert_true(own->rejoin == REJOIN_NONE && own->rejoin_order_ms == 77); /* answered: there was nothing to do */
 }

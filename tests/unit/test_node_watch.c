@@ -10,14 +10,17 @@ AROUND_EACH_TEST(core_setup, core_teardown);
 
 static bool answered, unread, no_login, unmeasured, catching_up;
 static enum identity_match match;
+static epoch_t follows_epoch;
 
 static bool look(void *ctx, service_id service, site_id site, struct node_look *out)
 {
     (void)service;
     (void)site;
-    *out = (struct node_look){
-        .opinion = *(const struct opinion *)ctx, .measured = !unmeasured, .read = answered, .unread = unread
-    };
+    *out = (struct node_look){ .opinion = *(const struct opinion *)ctx,
+                               .measured = !unmeasured,
+                               .read = answered,
+                               .unread = unread,
+                               .follows_epoch = follows_epoch };
     return true;
 }
 
@@ -99,6 +102,27 @@ TEST_ON(an_executor_says_once_that_its_server_is_the_one_at_the_address, struct 
     core_app(k)->views[B].beside_server = NODE_B;
     assert_false(reports(k, logged, 0));
     at_guard = at_address = 0;
+    answered = false;
+}
+
+TEST_ON(an_executor_says_that_its_server_follows_until_the_log_knows_it, struct core *k)
+{
+    struct site_view *view = &core_app(k)->views[B];
+    struct opinion logged = *service_own_opinion(&k->state, core_app(k), B);
+
+    view->left_behind = answered = true;
+    assert_false(reports(k, logged, 0));
+    follows_epoch = core_app(k)->lease.epoch;
+    assert_true(reports(k, logged, 0));
+    answered = false;
+    assert_false(reports(k, logged, 0));
+    answered = true;
+    view->executor = NODE_C;
+    assert_false(reports(k, logged, 0));
+    view->executor = NODE_B;
+    view->left_behind = false;
+    assert_false(reports(k, logged, 0));
+    follows_epoch = 0;
     answered = false;
 }
 
@@ -450,60 +474,6 @@ TEST_ON(a_recovery_at_a_node_that_was_removed_is_refused_once, struct core *k)
     }
     log_set_sink(NULL, NULL);
     assert_int_equal(count, 1);
-}
-
-/* A person has repaired the server and failed back before the next try. The verdict on a silent guard needs OBSTACLE_SILENT. */
-TEST_ON(a_failed_rejoin_is_forgotten_when_the_site_is_the_primary_again, struct core *k)
-{
-    static struct node n = { .config = { .self = NODE_B, .site = "site-b" }, .services[APP].rejoins_failed = 1 };
-
-    n.state = &k->state;
-    node_rejoin_tick(&n, APP);
-    assert_int_equal(node_rejoin_obstacle(&n, APP, OBSTACLE_SILENT), OBSTACLE_STRANDED);
-    core_ready_to_follow(k);
-    node_rejoin_tick(&n, APP);
-    assert_int_equal(node_rejoin_obstacle(&n, APP, OBSTACLE_SILENT), OBSTACLE_SILENT);
-}
-
-static void count_cancels(void *count, service_id service)
-{
-    (void)service;
-    ++*(unsigned *)count;
-}
-
-TEST_ON(a_rejoin_does_not_stay_with_a_primary_that_was_replaced, struct core *k)
-{
-    static struct node n = { .config = { .self = NODE_C, .site = "site-c" }, .services[APP].rejoin = REJOIN_RUNS };
-    unsigned count = 0;
-
-    n.state = &k->state;
-    n.ports = (struct node_ports){ .ctx = &count, .now_us = one_us, .wake = wake, .rejoin_cancel = count_cancels };
-    node_rejoin_tick(&n, APP);
-    assert_int_equal(count, 0);
-    core_ready_to_follow(k);
-    node_rejoin_tick(&n, APP);
-    assert_int_equal(count, 1);
-    node_server_rejoined(&n, APP, false);
-    node_rejoin_tick(&n, APP);
-    assert_int_equal(n.services[APP].rejoin_us, 0);
-}
-
-TEST_ON(a_persons_rejoin_that_meets_an_election_is_not_used_up, struct core *k)
-{
-    static struct node n = { .config = { .self = NODE_B, .site = "site-b" },
-                             .ports.now_us = zero }; /* it knows no leader */
-    struct node_service *own = &n.services[APP];
-
-    n.state = &k->state;
-    *own = (struct node_service){ .rejoin = REJOIN_ANNOUNCED, .rejoin_order_ms = 77 };
-    node_rejoin_tick(&n, APP);
-    assert_true(own->rejoin == REJOIN_NONE && own->rejoin_order_ms == 0);
-    *own = (struct node_service){ .rejoin = REJOIN_LOOKS, .rejoin_order_ms = 77 };
-    node_server_is_old(&n, APP, true, 0);
-    assert_true(own->rejoin == REJOIN_NONE && own->rejoin_order_ms == 0);
-    *own = (struct node_service){ .rejoin = REJOIN_LOOKS, .rejoin_order_ms = 77 };
-    node_server_is_old(&n, APP, false, 0);
-    assert_true(own->rejoin == REJOIN_NONE && own->rejoin_order_ms == 77); /* answered: there was nothing to do */
 }
 
 TEST_ON(a_server_that_the_fence_stops_is_started_again_only_after_an_abort, struct core *k)
