@@ -120,7 +120,7 @@ struct command_opinion {
     site_id site;
     struct opinion opinion;
     bool beside_server;    /* the node's own server is the one that answers at the site's address */
-    epoch_t follows_epoch; /* that server was left behind, and now streams from the primary of this epoch; else 0 */
+    epoch_t follows_epoch; /* that server was left behind, and now follows the primary of this epoch; else 0 */
 };
 struct command_executor_set {
     service_id service;

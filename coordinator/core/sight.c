@@ -99,10 +99,9 @@ static bool still_receives(struct sight *s, const struct service *svc, const str
 }
 
 /* The timeline shows that the read is not from before the move, which may have severed this standby. */
-static bool follows_directly(const struct service *svc, const struct postgres_view *view)
+static bool streams_since_move(const struct service *svc, const struct postgres_view *view)
 {
-    return view->receiver_streaming && sender_is_primary(svc, view) &&
-           !mark_has_left(&svc->mark, view->received_timeline);
+    return view->receiver_streaming && !mark_has_left(&svc->mark, view->received_timeline);
 }
 
 /* While nothing moves the last finding stands: the primary may have died in the middle of a record, which is never replayed. */
@@ -141,7 +140,7 @@ static void take_view(struct sight *s, const struct service *svc, const struct p
         follow_primary(s->shared, view);
     follow_replay(s, view);
     s->streamed_lsn = view->streamed_lsn;
-    s->follows_epoch = follows_directly(svc, view) ? svc->lease.epoch : 0;
+    s->follows_epoch = streams_since_move(svc, view) ? svc->lease.epoch : 0;
     s->received_lsn = standby ? view->received_lsn : 0;
     /* What a partner has not received was acknowledged to nobody. After a large write that may be much, and the canary comes behind it. */
     if (svc->partner.in_sync && svc->partner.site == s->site) {

@@ -89,7 +89,7 @@ struct sight {
     uint64_t received_lsn; /* a standby's, as last seen; 0: none */
     uint64_t replayed_lsn; /* likewise */
     uint64_t streamed_lsn; /* likewise */
-    epoch_t follows_epoch; /* the last read found it streaming directly from the primary of this epoch; else 0 */
+    epoch_t follows_epoch; /* the last read found it streaming the WAL of the primary of this epoch; else 0 */
     bool missed_standby;   /* at the last read */
     bool replay_keeps_up;  /* when the standby last received or replayed something, it replayed nearly all */
     int64_t received_us;   /* when the look began that last saw it rise; 0: none has */

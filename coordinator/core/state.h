@@ -52,10 +52,10 @@ struct site_view {
     enum verdict verdict;
     uint8_t evidence; /* the verdict's evidence, a bit per evidence_kind */
     bool behind;      /* the primary has written, or may have, for longer than the policy's lag since unreceived_ms */
-    bool rival, stands_in; /* core/rival.h */
-    bool left_behind;      /* it may follow another server than the primary, until it is seen to stream from that one */
-    bool closed_for_good;  /* verdict_closed_for_good, as of the last entry */
-    directory_id led_in;   /* where the server ran that last held the lease here; 0: none has */
+    bool rival, stands_in;   /* core/rival.h */
+    bool left_behind;        /* since the last move, its executor has not reported that it follows the new primary */
+    bool closed_for_good;    /* verdict_closed_for_good, as of the last entry */
+    directory_id led_in;     /* where the server ran that last held the lease here; 0: none has */
     epoch_t forgotten_epoch; /* of a lease there that the log lacks; it makes a stand-in once at most. 0: none */
     int64_t verdict_ms;      /* since when; it stays the same while verdict_counts_down */
     int64_t unreceived_ms;   /* since when the site's node has not reported receiving WAL; 0: it does */

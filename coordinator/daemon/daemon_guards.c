@@ -330,12 +330,19 @@ static struct starter *starter_of(struct daemon_guard *guard, const struct child
     return config.program != NULL ? starter_create(&config) : NULL;
 }
 
+static bool rejoins(void *ctx, service_id service)
+{
+    const struct daemon_guard *guard = daemon_guard_of(ctx, service);
+
+    return guard != NULL && guard->rejoiner != NULL;
+}
+
 static void is_old(void *ctx, service_id service, enum rejoin_scope scope)
 {
     struct daemon *d = ctx;
     struct daemon_guard *guard = daemon_guard_of(ctx, service);
 
-    if (guard == NULL || guard->rejoiner == NULL) {
+    if (!rejoins(ctx, service)) {
         if (scope == REJOIN_ORDERED)
             log_event(LOG_LEVEL_ERROR, "rejoin_failed", "service=%s reason=%s fix=%s", service_name(d, service),
                       "this node's file does not say how",
@@ -420,6 +427,7 @@ static struct rejoiner *rejoiner_of(struct daemon_guard *guard, const struct chi
 
 void daemon_guard_ports(struct node_ports *ports)
 {
+    ports->rejoins = rejoins;
     ports->is_old = is_old;
     ports->rejoin = rejoin;
     ports->rejoin_cancel = rejoin_cancel;

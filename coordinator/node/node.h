@@ -72,6 +72,7 @@ struct node_ports {
      * it to. Called repeatedly while the guard is silent. */
     void (*restart)(void *ctx, service_id service, bool primary, bool own_shutdown);
 
+    bool (*rejoins)(void *ctx, service_id service); /* this node's file says how, with `rejoin:` */
     /* Does the server beside this node need a rejoin within `scope`? node_server_is_old() answers, perhaps before this returns. */
     void (*is_old)(void *ctx, service_id service, enum rejoin_scope scope);
     /* Saves what only this server has, rewrites its directory and starts it as a standby of `primary`. Then node_server_rejoined(). */
@@ -142,8 +143,8 @@ struct node_service {                /* of one service, in this life of the proc
     bool glass_told;         /* that timeline is no news to the log */
     /* The same server as an old primary. */
     enum rejoin_phase rejoin;
-    bool repointed; /* it was left behind, and this node has done what it can: the log may never see the result */
-    bool rejoin_ruled_out;   /* the last look found nothing to do, so no rejoin is left from before a restart */
+    bool repointed;        /* it was left behind, and this node has pointed it at `rejoin_for`, or has given that up */
+    bool rejoin_ruled_out; /* the last look found nothing to do, so no rejoin is left from before a restart */
     unsigned rejoins_failed; /* in a row */
     site_id rejoin_for;      /* the primary that the running rejoin, or the wait for the next one, is about */
     int64_t rejoin_us;       /* the earliest time of the next look */

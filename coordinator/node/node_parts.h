@@ -45,6 +45,8 @@ void node_restart_beat(struct node *n);
 
 /* node_rejoin.c */
 void node_rejoin_tick(struct node *n, service_id service);
+/* Has this node done all that it will do to point its server at the primary? */
+bool node_rejoin_is_settled(const struct node *n, service_id service);
 /* The obstacle that this node reports for its server: one about the rejoin while that is under way or has failed; else `seen`. */
 enum obstacle node_rejoin_obstacle(const struct node *n, service_id service, enum obstacle seen);
 

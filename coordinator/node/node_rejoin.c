@@ -25,7 +25,7 @@ static bool receives(const struct node *n, service_id service)
     return n->state->services[service].views[node_site(n)].unreceived_ms == 0;
 }
 
-/* A server that a move has left behind is pointed at the new primary even if it streams: that may be through another standby. */
+/* A server that a move has left behind is pointed at the new primary even if it streams: that may be through another standby, or without its slot. */
 static bool must_repoint(const struct node *n, service_id service)
 {
     return n->state->services[service].views[node_site(n)].left_behind &&
@@ -153,6 +153,14 @@ void node_server_rejoined(struct node *n, service_id service, bool done)
     own->rejoins_failed = done ? 0 : own->rejoins_failed < DOUBLINGS_MAX ? own->rejoins_failed + 1 : DOUBLINGS_MAX;
     holder_ask_now(&n->holder, service);
     node_wake(n);
+}
+
+bool node_rejoin_is_settled(const struct node *n, service_id service)
+{
+    const struct node_service *own = &n->services[service];
+
+    return (own->repointed && own->rejoin_for == n->state->services[service].primary) ||
+           !n->ports.rejoins(n->ports.ctx, service);
 }
 
 enum obstacle node_rejoin_obstacle(const struct node *n, service_id service, enum obstacle seen)

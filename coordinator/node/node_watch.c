@@ -45,7 +45,7 @@ static bool has_found_primary(const struct node *n, service_id service, site_id 
     const struct service *svc = &n->state->services[service];
 
     return svc->views[site].left_behind && svc->views[site].executor == n->config.self && look->read &&
-           look->follows_epoch == svc->lease.epoch;
+           look->follows_epoch == svc->lease.epoch && node_rejoin_is_settled(n, service);
 }
 
 /* A function of its own: a command takes 84 KiB of stack, and a hardened build touches every page of a frame

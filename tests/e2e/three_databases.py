@@ -142,3 +142,25 @@ def a_third_standby_that_has_missed_a_move_does_not_go_on_streaming_through_the_
     await_whole(stage, "site-d")
     lab.sql_writer("site-b").await_acks(200)
     stage.expect(node.log.read_text().count("event=rejoin_begins") == 1, "the log knows that it follows, so it is not pointed there again")
+
+
+@scenario(suite="on-call", **THREE)
+def a_standby_of_the_promoted_server_gets_its_slot_there(stage: Stage) -> None:
+    """Its stream never ends, and its sender is the new primary already."""
+    lab, third, near = stage.lab, stage.lab.server("site-d"), stage.lab.server("site-b")
+    node, witness = lab.node("site-d"), lab.node("site-c")
+    conninfo = third.execute("SHOW primary_conninfo")[0][0]
+    third.execute("ALTER SYSTEM SET primary_slot_name = ''")
+    third.execute(f"ALTER SYSTEM SET primary_conninfo = $${conninfo} host={near.address}$$")
+    third.execute("SELECT pg_reload_conf()")
+    lab.until(lambda: near.execute("SELECT state FROM pg_stat_replication") == [("streaming",)], 60, "site-d streaming through site-b")
+    node.kill()
+    witness.ctl_text("switchover", "site-b", timeout_s=120)
+    witness.ctl_text("pause", "app")  # its node sees that stream before it may point the server anywhere
+    near.await_replayed(third)
+    logged = node.log.stat().st_size
+    node.start()
+    node.await_log("event=acting", logged, 60)
+    lab.sql_writer("site-b").await_acks(200)  # its node has read it since
+    witness.ctl_text("resume", "app")
+    lab.until(lambda: near.execute("SELECT active FROM pg_replication_slots WHERE slot_name = 'site_d'") == [(True,)], 60, "site-d streaming through its slot")

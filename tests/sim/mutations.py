@@ -14,9 +14,9 @@ class Mutant:
 # Found by sim_world, seed by seed.
 BY_SEEDS = {
     'any_stream_ends_left_behind': Mutant(
-        'a standby that streams through another one counts as having found the new primary',
+        'a standby that streams is not pointed at the new primary, whoever sends and through whichever slot',
         (
-            ('coordinator/core/sight.c', 'view->receiver_streaming && sender_is_primary(svc, view) &&', 'view->receiver_streaming &&'),
+            ('coordinator/node/node_watch.c', ' && node_rejoin_is_settled(n, service);', ';'),
         )),
     'old_primary_is_not_left_behind': Mutant(
         'the site that a move leaves is never pointed at the new primary while it streams',

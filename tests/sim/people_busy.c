@@ -266,7 +266,7 @@ void people_chain_standbys(struct world_service *ws)
             continue;
         sim_note(w->sim, "server %u of service %u streams through server %u", far->site, ws->number, near->site);
         server_point_at(far, near->site);
-        far->is_led_by_hand = true;
+        far->is_led_by_hand = far->lacks_slot = true;
         return;
     }
 }

@@ -255,6 +255,7 @@ void server_point_at(struct server *s, site_id upstream)
         s->streamed_us = INT64_MIN;
     }
     s->upstream = upstream;
+    s->lacks_slot = false;
     s->severed = false;
 }
 

@@ -64,6 +64,7 @@ struct server {
     bool glass_file;        /* left in the directory of a stopped one */
     bool severed;           /* by level: survives a restart */
     site_id upstream;       /* whom its primary_conninfo names, which may be a standby; SITE_NONE: nobody */
+    bool lacks_slot;        /* its primary_slot_name is not its site's, so it confirms nothing */
     /* By a person who vouched for it. It does not start as a primary while a promotion may depend on that. */
     bool switched_off;
     bool host_dead;   /* the whole site: nobody answers, not even with a refusal */
@@ -109,7 +110,7 @@ void server_kill(struct server *s);
 void server_end(struct server *s);
 /* Starts as a standby of `upstream`, with what it holds. */
 void server_follow(struct server *s, site_id upstream);
-/* A standby's primary_conninfo is written anew. */
+/* A standby's primary_conninfo and primary_slot_name are written anew. */
 void server_point_at(struct server *s, site_id upstream);
 /* The process, or the whole host, stands still; then goes on with its clock where true time is. */
 void server_pause(struct server *s);

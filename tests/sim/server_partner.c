@@ -57,7 +57,7 @@ void server_confirm(const struct server *s, struct server *primary, const struct
 {
     struct confirmation c = { s->site, s->connection, wal->lsn };
 
-    if (primary->partner.order != 0 && primary->slot.site == s->site && primary->wal.timeline == wal->timeline &&
-        wal->lsn <= primary->wal.lsn)
+    if (primary->partner.order != 0 && primary->slot.site == s->site && !s->lacks_slot &&
+        primary->wal.timeline == wal->timeline && wal->lsn <= primary->wal.lsn)
         (void)net_send(&s->world->net, s->host, primary->host, &primary->process, on_confirmed, primary, &c, sizeof c);
 }

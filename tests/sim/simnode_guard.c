@@ -316,6 +316,7 @@ void simnode_guard_ports(struct node_ports *ports)
     ports->glass_found = glass_found;
     ports->guard = (struct guard_ops){ ports->ctx, port_status, port_open, port_bypass, port_close, port_partner };
     ports->restart = port_restart;
+    ports->rejoins = guarded; /* wherever there is a server */
     ports->is_old = port_is_old;
     ports->rejoin = port_rejoin;
     ports->rejoin_cancel = port_rejoin_cancel;

@@ -144,7 +144,7 @@ static bool misses_standby(const struct server *s)
     const struct server *partner = world_server(s->service, s->slot.site);
 
     return s->partner.required && !s->in_recovery &&
-           (partner == NULL || partner->upstream != s->site || !server_streams(partner));
+           (partner == NULL || partner->upstream != s->site || partner->lacks_slot || !server_streams(partner));
 }
 
 static void on_request(void *receiver, unsigned from, const void *data, size_t size_bytes)

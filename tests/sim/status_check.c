@@ -118,7 +118,7 @@ static void repair(struct world_service *ws)
 static const struct server *misled_standby(const struct world_service *ws)
 {
     for (const struct server *s = ws->servers; s < ws->servers + ws->world->server_count; s++)
-        if (s->site != ws->primary && !s->is_led_by_hand && (s->upstream != ws->primary || s->severed))
+        if (s->site != ws->primary && !s->is_led_by_hand && (s->upstream != ws->primary || s->severed || s->lacks_slot))
             return s;
     return NULL;
 }
@@ -131,8 +131,8 @@ static void expect_direct_streams(struct world_service *ws)
 
     for (unsigned second = 0; !w->sim->failed && can_be_ok(w) && (s = misled_standby(ws)) != NULL; second++) {
         if (second == REPAIR_S)
-            sim_fail(w->sim, "server %u of service %u still follows site %d, not the primary; status says: %s", s->site,
-                     ws->number, (int)s->upstream, best_status(ws).summary);
+            sim_fail(w->sim, "server %u of service %u still follows site %d%s; status says: %s", s->site, ws->number,
+                     (int)s->upstream, s->lacks_slot ? " without its slot" : "", best_status(ws).summary);
         run_a_second(w);
     }
 }

@@ -212,19 +212,18 @@ TEST_ON(only_the_primarys_own_keepalives_show_that_nothing_is_missed, struct cor
     assert_false(streams_with(&standby, svc, 3, other_host));
 }
 
-TEST_ON(a_standby_follows_once_it_streams_the_new_timeline_from_the_primary_itself, struct core *k)
+TEST_ON(a_standby_follows_once_it_streams_the_new_timeline, struct core *k)
 {
     struct service *svc = core_app(k);
     struct sight_shared shared = { .primary = A, .primary_read = true };
-    struct postgres_view direct = stream_from_a(svc, 100), others[] = { direct, direct, direct };
+    struct postgres_view direct = stream_from_a(svc, 100), others[] = { direct, direct };
     struct sight standby;
 
     svc->mark = (struct mark){ .timeline = 2, .lsn = 100 };
-    direct.received_timeline = others[1].received_timeline = others[2].received_timeline = 2;
-    others[1].sender_port++;
-    others[2].receiver_streaming = false;
+    direct.received_timeline = others[1].received_timeline = 2;
+    others[1].receiver_streaming = false;
     sight_init(&standby, &shared, B);
-    for (unsigned i = 0; i < 3; i++) {
+    for (unsigned i = 0; i < 2; i++) {
         (void)streams_with(&standby, svc, 1, direct);
         assert_int_equal(standby.follows_epoch, svc->lease.epoch);
         (void)streams_with(&standby, svc, 1, others[i]);

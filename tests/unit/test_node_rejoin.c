@@ -27,6 +27,12 @@ static bool streams(void *ctx, service_id service, site_id site, struct node_loo
     return true;
 }
 
+static bool rejoins(void *ctx, service_id service)
+{
+    (void)ctx, (void)service;
+    return true;
+}
+
 static void is_old(void *ctx, service_id service, enum rejoin_scope scope)
 {
     (void)ctx, (void)service;
@@ -59,7 +65,8 @@ static struct site_view *leave_behind(struct core *k)
     core_app(k)->views[B].left_behind = true;
     core_app(k)->views[B].unreceived_ms = 0;
     n.config = (struct node_setup){ .self = NODE_B, .site = "site-b" };
-    n.ports = (struct node_ports){ .look = streams, .wake = wake, .now_us = zero, .is_old = is_old };
+    n.ports =
+        (struct node_ports){ .look = streams, .wake = wake, .now_us = zero, .rejoins = rejoins, .is_old = is_old };
     n.state = &k->state;
     n.rnode = &raft;
     n.acts_from = 1;
@@ -72,8 +79,12 @@ static struct site_view *leave_behind(struct core *k)
 TEST_ON(a_standby_that_was_left_behind_is_repointed_once_though_it_streams, struct core *k)
 {
     (void)leave_behind(k);
+    assert_false(node_rejoin_is_settled(&n, APP));
     end_rejoin(true);
+    assert_true(node_rejoin_is_settled(&n, APP));
     assert_int_equal(next_look(), REJOIN_UNFINISHED);
+    core_app(k)->primary = C; /* before the next tick */
+    assert_false(node_rejoin_is_settled(&n, APP));
 }
 
 TEST_ON(repointing_is_given_up_after_five_tries_but_only_while_the_server_receives, struct core *k)
@@ -87,6 +98,7 @@ TEST_ON(repointing_is_given_up_after_five_tries_but_only_while_the_server_receiv
             end_rejoin(false);
         }
         assert_int_equal(next_look(), unreceived_ms == 0 ? REJOIN_OLD_PRIMARY : REJOIN_STUCK);
+        assert_int_equal(node_rejoin_is_settled(&n, APP), unreceived_ms == 0);
     }
 }
 

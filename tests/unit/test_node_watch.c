@@ -8,7 +8,7 @@
 
 AROUND_EACH_TEST(core_setup, core_teardown);
 
-static bool answered, unread, no_login, unmeasured, catching_up;
+static bool answered, unread, no_login, unmeasured, catching_up, has_rejoin;
 static enum identity_match match;
 static epoch_t follows_epoch;
 
@@ -35,6 +35,12 @@ static void wake(void *ctx)
     (void)ctx;
 }
 
+static bool rejoins(void *ctx, service_id service)
+{
+    (void)ctx, (void)service;
+    return has_rejoin;
+}
+
 static instance_id at_guard, at_address;
 
 /* The node at B probes `seen` at its own server, whose guard says `timeline`. Does it report anything that the log does not have? */
@@ -45,7 +51,7 @@ static bool reports(struct core *k, struct opinion seen, uint32_t timeline)
 
     assert_non_null(n);
     n->config = (struct node_setup){ .self = NODE_B, .site = "site-b" };
-    n->ports = (struct node_ports){ .ctx = &seen, .look = look, .wake = wake, .now_us = zero };
+    n->ports = (struct node_ports){ .ctx = &seen, .look = look, .rejoins = rejoins, .wake = wake, .now_us = zero };
     n->state = &k->state;
     n->acts_from = catching_up ? 0 : 1;
     n->holder.services[APP] = (struct holder_service){ .local = true, .timeline = timeline };
@@ -114,7 +120,9 @@ TEST_ON(an_executor_says_that_its_server_follows_until_the_log_knows_it, struct 
     assert_false(reports(k, logged, 0));
     follows_epoch = core_app(k)->lease.epoch;
     assert_true(reports(k, logged, 0));
-    answered = false;
+    has_rejoin = true; /* and it has not pointed the server anywhere yet */
+    assert_false(reports(k, logged, 0));
+    has_rejoin = answered = false;
     assert_false(reports(k, logged, 0));
     answered = true;
     view->executor = NODE_C;
