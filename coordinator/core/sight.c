@@ -43,7 +43,7 @@ uint64_t sight_lacks_bytes(const struct sight *s)
 
 int64_t sight_unnoticed_us(const struct sight *s, int64_t now_us)
 {
-    if (s->shared->primary_read || s->received_lsn == 0 || s->received_us == 0)
+    if (s->shared->primary_read || s->received_lsn == 0)
         return 0;
     return now_us - s->received_us < SIGHT_NO_WAL_US ? now_us - s->received_us : SIGHT_NO_WAL_US;
 }
@@ -89,13 +89,15 @@ static bool still_receives(struct sight *s, const struct service *svc, const str
                         (sender_is_primary(svc, view) && svc->mark.lsn != 0 && view->received_lsn >= svc->mark.lsn);
     bool left_behind = svc->views[s->site].left_behind, earlier = mark_has_left(&svc->mark, view->received_timeline);
 
-    if (s->received_lsn != 0 && view->received_lsn != s->received_lsn)
+    if (view->received_lsn != s->received_lsn) {
         s->received_us = begun_us;
+        s->has_risen = s->received_lsn != 0;
+    }
     if (left_behind && earlier)
         return false;
     if ((lag_is_known && !left_behind && !earlier) || s->shared->primary == SITE_NONE || view->received_lsn == 0)
         return view->receiver_streaming;
-    return view->receiver_streaming && s->received_us != 0 && begun_us - s->received_us < SIGHT_NO_WAL_US;
+    return view->receiver_streaming && s->has_risen && begun_us - s->received_us < SIGHT_NO_WAL_US;
 }
 
 /* The timeline shows that the read is not from before the move, which may have severed this standby. */

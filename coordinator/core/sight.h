@@ -92,7 +92,8 @@ struct sight {
     epoch_t follows_epoch; /* the last read found it streaming the WAL of the primary of this epoch; else 0 */
     bool missed_standby;   /* at the last read */
     bool replay_keeps_up;  /* when the standby last received or replayed something, it replayed nearly all */
-    int64_t received_us;   /* when the look began that last saw it rise; 0: none has */
+    int64_t received_us;   /* when the look began that first saw `received_lsn` */
+    bool has_risen;        /* the look before that one saw another position */
     uint64_t failed_index[LOOK_COUNT]; /* the lease's renewed_index when the look last failed */
     bool was_away[LOOK_COUNT];         /* at that failure the server was gone, starting or stopping; it did not hang */
     instance_id hung_instance; /* the last life of the lease's server in which a look was let in and failed; 0: none */

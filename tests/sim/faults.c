@@ -34,7 +34,7 @@ void faults_end(struct world *w)
         disk_heal(&w->nodes[i]->disk);
     for (unsigned i = 0; i < w->service_count; i++)
         for (unsigned j = 0; j < w->server_count; j++)
-            w->services[i].servers[j].lagging = false;
+            w->services[i].servers[j].lagging = w->services[i].servers[j].disk_hangs = false;
 }
 
 /* --- drawn faults --- */
@@ -70,6 +70,9 @@ static void undo(const struct undo *u)
         break;
     case UNDO_SERVER_UNGUARDED:
         faults_mend_settings(s);
+        break;
+    case UNDO_SERVER_DISK:
+        s->disk_hangs = false;
         break;
     case UNDO_SITE_DOWN:
         site_start(w, (site_id)u->a);
@@ -151,6 +154,8 @@ static void fault_server(struct world *w)
     if (sim_chance(w->sim, 500000)) {
         server_kill(s);
         faults_later(w, UNDO_SERVER_DOWN, i, 10000);
+    } else if (sim_chance(w->sim, 500000)) {
+        faults_hang_disk(s);
     } else {
         sim_note(w->sim, "server %u of service %u is paused", s->site, ws->number);
         server_pause(s);
@@ -295,7 +300,10 @@ static void lag_and_lose(struct world *w)
 /* What failovers are made of: the primary's site is lost, or a person moves the service while it lives. */
 static void draw_focused(struct world *w)
 {
-    switch (sim_random(w->sim, 17)) {
+    switch (sim_random(w->sim, 18)) {
+    case 17:
+        faults_hang_disk(&faults_service(w)->servers[faults_primary_site(w)]);
+        return;
     case 16:
         people_vouch_and_it_starts_again(w);
         return;

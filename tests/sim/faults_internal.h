@@ -10,6 +10,7 @@ enum undo_kind {
     UNDO_SERVER_DOWN,
     UNDO_SERVER_PAUSE,
     UNDO_SERVER_UNGUARDED,
+    UNDO_SERVER_DISK,
     UNDO_SITE_DOWN,
     UNDO_SITE_PAUSE,
     UNDO_DISK,
@@ -40,6 +41,7 @@ void faults_wall_clock(struct world *w);
 bool faults_may_wipe(const struct world *w, const struct simnode *n);
 void faults_wipe(struct world *w);
 void faults_lag(struct world *w);
+void faults_hang_disk(struct server *s);
 /* The primary's disk is replaced, and somebody starts an older copy there. */
 void faults_restore(struct world *w);
 /* Somebody's tool writes the settings of the primary's server anew, without lease_guard, and starts it again. */

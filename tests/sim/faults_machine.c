@@ -93,17 +93,17 @@ static void on_thaw(void *ctx)
 
     for (unsigned i = 0; i < w->options.node_count; i++) {
         struct simnode *n = w->nodes[i];
-        if (n->host != thaw->host)
-            continue;
+        if (n->host != thaw->host || !n->up || !n->process.paused)
+            continue; /* what was started meanwhile has read its clock, which must not go back */
         n->clock.offset_us -= thaw->frozen_us;
-        if (n->up && n->process.paused)
-            simnode_resume(n);
+        simnode_resume(n);
     }
     for (unsigned i = 0; i < w->service_count; i++) {
         struct server *s = &w->services[i].servers[thaw->host];
+        if (!s->running || !s->process.paused)
+            continue;
         s->clock.offset_us -= thaw->frozen_us;
-        if (s->running && s->process.paused)
-            server_resume(s);
+        server_resume(s);
     }
     sim_free(thaw);
 }
@@ -262,6 +262,13 @@ void faults_lag(struct world *w)
     faults_later(w, UNDO_LAG, faults_server_number(s), 25000);
     if (sim_chance(w->sim, 300000)) /* and the clock by which its lag is told is set back */
         w->nodes[s->site]->wall_jump_ms -= sim_between(w->sim, 1, WALL_JUMP_MAX_MS);
+}
+
+void faults_hang_disk(struct server *s)
+{
+    sim_note(s->world->sim, "the disk of server %u of service %u hangs", s->site, s->service->number);
+    s->disk_hangs = true;
+    faults_later(s->world, UNDO_SERVER_DISK, faults_server_number(s), 40000);
 }
 
 void faults_restore(struct world *w)

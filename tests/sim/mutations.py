@@ -257,6 +257,9 @@ BY_MISSED = {
     'any_keepalive_counts': Mutant(
         'keepalives from another standby show that nothing is missed',
         ('coordinator/core/sight.c', '(sender_is_primary(svc, view) && svc->mark.lsn != 0', '(svc->mark.lsn != 0')),
+    'silence_counts_only_after_a_rise': Mutant(
+        'a node that has never seen the WAL position rise does not count the silence',
+        ('coordinator/core/sight.c', '|| s->received_lsn == 0)\n        return 0;', '|| !s->has_risen)\n        return 0;')),
     'silence_not_counted': Mutant(
         'the time until a silent stream is noticed does not count as missed',
         ('coordinator/node/node_watch.c', 'node_now_us(n) - unnoticed_us;', 'node_now_us(n);')),

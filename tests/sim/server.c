@@ -37,7 +37,7 @@ int64_t server_now_us(const struct server *s)
 bool server_streams(const struct server *s)
 {
     return s->running && s->in_recovery && s->streamed_us != INT64_MIN &&
-           server_now_us(s) - s->streamed_us < STREAMING_US;
+           server_now_us(s) - s->streamed_us < s->world->options.silence_us;
 }
 
 bool server_passes(const struct server *s)
@@ -77,7 +77,7 @@ void server_acknowledge(struct server *s, uint64_t lsn)
 
 bool server_write(struct server *s)
 {
-    if (!server_passes(s))
+    if (!server_passes(s) || s->disk_hangs)
         return false;
     world_on_write(s);
     s->wal.lsn++;
@@ -131,9 +131,10 @@ static void on_wal(void *receiver, unsigned from, const void *data, size_t size_
     if (!s->running || !s->in_recovery || s->severed || s->upstream != sender->site || !server_follows(s, wal))
         return;
     s->primary_lsn = wal->lsn;
-    if (s->lagging)
+    if (s->lagging || s->disk_hangs)
         return;
     s->wal = *wal;
+    s->streamed_lsn = wal->lsn;
     s->streamed_us = server_now_us(s);
     server_confirm(s, sender, wal);
 }
@@ -194,12 +195,15 @@ static void start(struct server *s, bool break_glass)
     if (s->replaying)
         sim_after(s->world->sim, sim_between(s->world->sim, 0, REPLAY_MAX_US), &s->process, on_replayed, NULL, s);
     s->streamed_us = INT64_MIN;
+    s->streamed_lsn = s->primary_lsn = 0;
     s->guard = guard_rules_start(sim_random(s->world->sim, UINT64_MAX) + 1, break_glass, false, false);
     s->partner = (struct partner_rules){ 0 };
     follow_seal(s);
     world_changed(s->service);
     sim_after(s->world->sim, 0, &s->process, on_write, NULL, s);
     sim_after(s->world->sim, 0, &s->process, on_push, NULL, s);
+    if (s->world->options.archives)
+        server_use_archive(s);
     sim_note(s->world->sim, "server %u of service %u starts as %s, timeline %u lsn %llu", s->site, s->service->number,
              s->in_recovery ? "standby" : "primary", s->wal.timeline, (unsigned long long)s->wal.lsn);
 }

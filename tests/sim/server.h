@@ -14,7 +14,6 @@
 
 #define HISTORY_MAX 128
 #define HISTORY_EVERY_US (500 * SIM_US_PER_MS)
-#define STREAMING_US (2 * SIM_US_PER_S) /* a receiver that got nothing for so long is not connected */
 #define SERVER_PORT 5432
 
 struct world;
@@ -56,6 +55,7 @@ struct server {
     bool replaying;         /* a primary that has just started: it is in recovery, too, and ends that by itself */
     struct wal promoted_at; /* where this life has left recovery by a promotion; zeros: it has not */
     bool lagging;           /* hears how far the primary is, and receives nothing of it */
+    bool disk_hangs;        /* it answers reads, and its guard answers; it writes and receives nothing */
     bool unresolved;        /* the nodes wait for the address of its name */
     bool logins_wait;       /* the nodes have no time to log in here (probe/login_pace) */
     bool firewalled;        /* serves its own host only; the node beside it is still reached */
@@ -81,6 +81,7 @@ struct server {
     struct partner_slot slot;
     struct wal wal;
     int64_t streamed_us;         /* own clock, when WAL last arrived; INT64_MIN: not in this life */
+    uint64_t streamed_lsn;       /* how far it then was */
     uint64_t primary_lsn;        /* the primary's position, as last told with the WAL */
     uint64_t connection;         /* of its WAL receiver: rises with each one that ends */
     int64_t renewed_us;          /* by its own clock: when the log last accepted a renewal for it */
@@ -129,6 +130,8 @@ bool server_passes(const struct server *s);
 bool server_write(struct server *s);
 /* Clients are answered, up to this position. */
 void server_acknowledge(struct server *s, uint64_t lsn);
+/* From now on, and for this life, it writes to its service's archive or reads from it. */
+void server_use_archive(struct server *s);
 /* A standby confirms to its sender that it holds `wal`. */
 void server_confirm(const struct server *s, struct server *primary, const struct wal *wal);
 /* For how long it has acknowledged writes with a position above `lsn` on its timeline, as far back as its history goes. Time in which it

@@ -123,6 +123,10 @@ static bool run_seed(const struct run_options *run, uint64_t seed, struct totals
     options.fence_leaves_running = seed % 17 < 4;
     options.votes_change = seed % 11 == 0;
     options.removals = seed % 13 == 4;
+    if (seed % 29 < 14)
+        options.silence_us = SIGHT_NO_WAL_US;
+    options.archives = seed % 19 < 6;
+    options.tells_position = seed % 23 < 10;
     options.guests = seed % 13 > 9 && options.replication != REPLICATION_ASYNC;
     w = world_create(s, &options);
     world_boot(w);

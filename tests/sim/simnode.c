@@ -389,6 +389,7 @@ void simnode_crash(struct simnode *n)
     sim_note(n->world->sim, "node %u crashes", n->number);
     arena_enter(&n->arena);
     n->up = false;
+    n->crashed_us = n->world->sim->now_us;
     node_close(&n->node);
     raft_io_mem_crash(n->io);
     forward_destroy(n->forward);

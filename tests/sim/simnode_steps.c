@@ -12,7 +12,7 @@
 #define RESULT_DEADLINE_MS 5000u
 #define EFFECT_MAX_US (80 * SIM_US_PER_MS)
 #define PROMOTE_MAX_US (400 * SIM_US_PER_MS)
-#define CATCH_UP_LOOK_US (20 * SIM_US_PER_MS)
+#define TRY_EVERY_US (20 * SIM_US_PER_MS)
 #define DUPLICATE_PPM 100000
 #define LATE_REPLY_MAX_MS 40000
 #define STRANGE_DEADLINE_MAX_MS 20000 /* an answer that is lost costs a whole deadline */
@@ -281,14 +281,14 @@ static void receive_too_early(const struct server *s, struct effect *e)
 
 static void on_effect(void *receiver, unsigned from, const void *data, size_t size_bytes);
 
-struct wal_wait {
+struct waiting_effect {
     struct server *server;
     struct effect effect;
 };
 
-static void on_look_for_wal(void *ctx)
+static void on_try(void *ctx)
 {
-    struct wal_wait *wait = ctx;
+    struct waiting_effect *wait = ctx;
     struct effect e = wait->effect;
     struct server *s = wait->server;
 
@@ -296,13 +296,13 @@ static void on_look_for_wal(void *ctx)
     on_effect(s, s->host, &e, sizeof(e));
 }
 
-static void wait_for_wal(struct server *s, const struct effect *e)
+static void try_again(struct server *s, const struct effect *e)
 {
-    struct wal_wait *wait = sim_alloc(sizeof(*wait));
+    struct waiting_effect *wait = sim_alloc(sizeof(*wait));
 
-    *wait = (struct wal_wait){ .server = s, .effect = *e };
-    wait->effect.patience_us -= CATCH_UP_LOOK_US;
-    sim_after(s->world->sim, CATCH_UP_LOOK_US, &s->process, on_look_for_wal, sim_free, wait);
+    *wait = (struct waiting_effect){ .server = s, .effect = *e };
+    wait->effect.patience_us -= TRY_EVERY_US;
+    sim_after(s->world->sim, TRY_EVERY_US, &s->process, on_try, sim_free, wait);
 }
 
 static void on_effect(void *receiver, unsigned from, const void *data, size_t size_bytes)
@@ -313,9 +313,13 @@ static void on_effect(void *receiver, unsigned from, const void *data, size_t si
 
     (void)from;
     ASSERT(size_bytes == sizeof(e));
+    if (s->disk_hangs && (e.step != STEP_FENCE || e.number % 2 == 0)) { /* a fence may get by without the disk */
+        try_again(s, &e);
+        return;
+    }
     if ((e.step == STEP_SEVER || (e.step == STEP_RECEIVE && !strange)) && s->in_recovery && s->wal.lsn < e.fenced_lsn &&
         e.patience_us > 0) {
-        wait_for_wal(s, &e);
+        try_again(s, &e);
         return;
     }
     if (e.step == STEP_FENCE && strange)

@@ -163,14 +163,16 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
         s->wal.canary_ms[reply.request.node] = reply.request.wall_ms;
         s->wal.canary_epoch = reply.request.epoch;
         reply.canary = PROBE_OK;
+    } else if (reply.request.canary && !s->refuses_probes && server_passes(s)) {
+        reply.canary = PROBE_FAILED; /* its commit hangs */
     }
-    /* A primary tells no WAL position, so every gap in bytes reaches the check before PROMOTE, as a sudden one would. */
     reply.view =
         (struct postgres_view){ .in_recovery = s->in_recovery,
                                 .received_lsn = s->in_recovery ? s->wal.lsn : 0,
                                 .replayed_lsn = s->in_recovery ? s->wal.lsn : 0,
-                                .streamed_lsn = s->in_recovery ? s->wal.lsn : 0,
-                                .received_timeline = s->in_recovery ? s->wal.timeline : 0,
+                                .streamed_lsn = s->in_recovery ? s->streamed_lsn : 0,
+                                .current_lsn = !s->in_recovery && s->world->options.tells_position ? s->wal.lsn : 0,
+                                .received_timeline = server_streams(s) ? s->wal.timeline : 0,
                                 .receiver_streaming = server_streams(s),
                                 .misses_standby = misses_standby(s),
                                 .canary_own_written_ms = s->wal.canary_ms[reply.request.node],
@@ -181,7 +183,7 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
                                 .glass_timeline =
                                     s->guard.break_glass && !s->unguarded && !s->in_recovery ? s->wal.timeline : 0,
                                 .reached = true,
-                                .guard_closed = reply.request.canary && reply.canary != PROBE_OK };
+                                .guard_closed = reply.request.canary && reply.canary == PROBE_NEUTRAL };
     if (reply.view.receiver_streaming) {
         text_set(reply.view.sender_host, sizeof reply.view.sender_host, "host-%u", s->upstream);
         reply.view.sender_port = s->service->servers[s->upstream].port;

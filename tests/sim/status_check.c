@@ -144,7 +144,10 @@ static void add_a_flaw(struct world_service *ws)
     unsigned other = w->nodes[sim_random(w->sim, w->options.node_count)]->host;
     struct server *s = &ws->servers[sim_random(w->sim, w->server_count)];
 
-    switch (sim_random(w->sim, 8)) {
+    switch (sim_random(w->sim, 9)) {
+    case 4:
+        faults_hang_disk(s);
+        return;
     case 0:
         if (n->up)
             simnode_crash(n);
@@ -186,7 +189,7 @@ static instance_id lagging_lives(const struct world_service *ws)
     instance_id lives = 0;
 
     for (unsigned i = 0; i < ws->world->server_count; i++)
-        lives += ws->servers[i].lagging ? ws->servers[i].guard.instance : 0;
+        lives += ws->servers[i].lagging || ws->servers[i].disk_hangs ? ws->servers[i].guard.instance : 0;
     return lives;
 }
 
@@ -213,7 +216,10 @@ static void lose_the_primary(struct world_service *ws)
     struct world *w = ws->world;
     struct server *s = &ws->servers[ws->primary];
 
-    switch (sim_random(w->sim, 7)) {
+    switch (sim_random(w->sim, 8)) {
+    case 6:
+        faults_hang_disk(s);
+        return;
     case 0:
         site_kill(w, s->site);
         return;

@@ -118,22 +118,47 @@ TEST(the_log_counts_while_the_standbys_node_is_down)
     }
 }
 
+/* From now on the standby's node hands the renewals on. They carry no new position. */
+static struct world *begin_handing_on(uint64_t seed)
+{
+    struct world *w = begin(seed);
+
+    command_clear(w->scratch, COMMAND_LEAD); /* else the lead would go to the node that hands them on */
+    w->scratch->lead.node = w->nodes[2]->id;
+    (void)world_operator(w);
+    world_run(w, 5 * SIM_US_PER_S);
+    for (unsigned host = 2; host < 5; host++)
+        cut_primary_from(w, host);
+    return w;
+}
+
 /* A restart makes the standby's node forget its count. */
 TEST(the_log_counts_renewals_that_are_handed_on)
 {
     for (uint64_t seed = 1; seed <= CASES; seed++) {
-        struct world *w = begin(seed);
-        command_clear(w->scratch, COMMAND_LEAD); /* else the lead would go to the node that hands them on */
-        w->scratch->lead.node = w->nodes[2]->id;
-        (void)world_operator(w);
-        world_run(w, 5 * SIM_US_PER_S);
-        for (unsigned host = 2; host < 5; host++)
-            cut_primary_from(w, host);
+        struct world *w = begin_handing_on(seed);
+
         service(w)->servers[0].firewalled = true;
         world_run(w, 5 * SIM_US_PER_S);
         simnode_crash(w->nodes[1]);
         simnode_start(w->nodes[1]);
         lose_primary_after(w, TOO_LONG_US, false);
+    }
+}
+
+/* The node starts when the stream has just fallen silent, so it never sees the WAL position rise. */
+TEST(the_silence_counts_from_the_first_read)
+{
+    for (uint64_t seed = 1; seed <= 2 * CASES; seed++) {
+        struct world *w = begin_handing_on(seed);
+        bool within = seed > CASES;
+
+        w->options.silence_us = SIGHT_NO_WAL_US;
+        world_run(w, 3 * SIM_US_PER_S);
+        service(w)->servers[0].firewalled = true;
+        simnode_crash(w->nodes[1]);
+        simnode_start(w->nodes[1]);
+        lose_primary_after(w, within ? 5 * SIM_US_PER_S : TOO_LONG_US, within);
     }
 }
 

@@ -25,6 +25,7 @@ struct world_options world_options_default(void)
                                .timing = timing_of(PROFILE_METRO),
                                .max_lag_bytes = 1000000,
                                .max_lag_ms = 10000,
+                               .silence_us = 2 * SIM_US_PER_S,
                                .snapshot_threshold = 1024,
                                .snapshot_trailing = 8192,
                                .first_port = SERVER_PORT,

@@ -13,6 +13,7 @@
 #define WORLD_REMOVALS_MAX 3   /* of one run */
 #define WORLD_DATA_SITES_MAX 4
 #define WORLD_TIMELINES_MAX 400 /* of one service in one run */
+#define WORLD_ARCHIVED_TIMELINES 4
 #define WORLD_DNS_HOST (NET_HOSTS_MAX - 1)
 
 struct simnode;
@@ -30,6 +31,7 @@ struct world_options {
     struct timing timing;
     uint64_t max_lag_bytes;
     uint32_t max_lag_ms;
+    int64_t silence_us; /* a WAL receiver that got nothing for so long is not connected */
     unsigned snapshot_threshold;
     unsigned snapshot_trailing;
     int32_t clock_ppm_max;
@@ -45,6 +47,8 @@ struct world_options {
     bool guests;               /* no accept_vm_pause: a synchronous primary may freeze with its clock for many leases */
     bool fence_leaves_running; /* a switchover only closes the old primary, as at a node without `rejoin:` */
     bool one_system;           /* all services have the same system identifier, as servers from one image do */
+    bool archives;             /* primaries archive their WAL, and a standby that does not stream reads it from there */
+    bool tells_position;       /* a primary tells it to a look; else every gap in bytes is met only before PROMOTE */
     uint16_t first_port;       /* of the servers of site 0, as the configuration names it */
     bool leaders_only;         /* the only faults change the leader: no service may move */
     uint32_t step_strange_ppm; /* how often a step answers late, never, or with nonsense */
@@ -74,6 +78,7 @@ struct world_service {
     unsigned removed_count;
     struct server servers[WORLD_DATA_SITES_MAX];
     struct dns_register dns;
+    struct wal archive[WORLD_ARCHIVED_TIMELINES];   /* the end of each timeline there, the newest first */
     struct timeline timelines[WORLD_TIMELINES_MAX]; /* by number; the first is 1 */
 
     epoch_t epoch;

@@ -152,16 +152,15 @@ static bool may_lose_nothing(const struct world_service *ws, const struct servic
     return ws->lossless && ((svc->operation.overrides >> GATE_GAP) & 1u) == 0 && !glass_may_explain(ws);
 }
 
-/* A standby that streams from another standby goes on getting keepalives, so its node notices a gap as late as a real one does. */
+/* No gap is noticed before the stream is known to be silent. A standby that streams from another one goes on getting keepalives, and takes the longest. */
 static int64_t lag_allowed_us(const struct world_service *ws)
 {
-    int64_t lag_us = (int64_t)ws->world->options.max_lag_ms * SIM_US_PER_MS;
+    int64_t lag_us = (int64_t)ws->world->options.max_lag_ms * SIM_US_PER_MS, silence_us = ws->world->options.silence_us;
 
     for (const struct server *s = ws->servers; s < ws->servers + ws->world->server_count; s++)
-        if (s->in_recovery && s->upstream != SITE_NONE && ws->servers[s->upstream].in_recovery &&
-            lag_us < SIGHT_NO_WAL_US)
-            return SIGHT_NO_WAL_US;
-    return lag_us;
+        if (s->in_recovery && s->upstream != SITE_NONE && ws->servers[s->upstream].in_recovery)
+            silence_us = SIGHT_NO_WAL_US;
+    return lag_us > silence_us ? lag_us : silence_us;
 }
 
 /* The standby's node notices that nothing arrives. The log then counts max_lag_seconds, at 15/16 of real time at the least. The last renewal within that
@@ -186,11 +185,11 @@ static void check_loss(struct world_service *ws, const struct service *svc)
 {
     const struct server *from = world_server(ws, ws->primary);
     const struct server *to = world_server(ws, svc->primary);
-    int64_t lost_us;
+    int64_t lost_us, allowed_us = world_loss_allowed_us(ws);
 
     if (from == NULL || to == NULL || from == to)
         return;
-    if (svc->operation.kind == OPERATION_SWITCHOVER && !server_follows(from, &to->wal))
+    if (svc->operation.kind == OPERATION_SWITCHOVER && !overridden(from) && !server_follows(from, &to->wal))
         sim_fail(ws->world->sim,
                  "a switchover to site %u at timeline %u lsn %" PRIu64 " loses what site %u wrote until lsn %" PRIu64
                  " (service %u)",
@@ -208,12 +207,14 @@ static void check_loss(struct world_service *ws, const struct service *svc)
     if (loss_has_no_limit(ws, &svc->operation) || (svc->operation.overrides & 1u << GATE_READY) != 0)
         return;
     lost_us = lacks_us(ws, to, from);
-    if (lost_us > world_loss_allowed_us(ws))
+    if (ws->world->nodes[to->site]->crashed_us > ws->primary_since_us) /* perhaps while no leader could notice */
+        allowed_us += (int64_t)ws->ttl_ms * SIM_US_PER_MS;
+    if (lost_us > allowed_us)
         sim_fail(ws->world->sim,
                  "site %u is promoted at timeline %u lsn %" PRIu64 " and lacks %" PRId64
                  " ms of site %u's timeline %u lsn %" PRIu64 "; %" PRId64 " ms are allowed (service %u)",
                  to->site, to->wal.timeline, to->wal.lsn, lost_us / SIM_US_PER_MS, from->site, from->wal.timeline,
-                 from->wal.lsn, world_loss_allowed_us(ws) / SIM_US_PER_MS, ws->number);
+                 from->wal.lsn, allowed_us / SIM_US_PER_MS, ws->number);
 }
 
 /* What the log says of the end of an epoch, followed here on its own and not by core/certificate. */
