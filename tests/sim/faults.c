@@ -33,8 +33,10 @@ void faults_end(struct world *w)
     for (unsigned i = 0; i < w->options.node_count; i++)
         disk_heal(&w->nodes[i]->disk);
     for (unsigned i = 0; i < w->service_count; i++)
-        for (unsigned j = 0; j < w->server_count; j++)
-            w->services[i].servers[j].lagging = w->services[i].servers[j].disk_hangs = false;
+        for (unsigned j = 0; j < w->server_count; j++) {
+            w->services[i].servers[j].lagging = false;
+            faults_mend_server(&w->services[i].servers[j]);
+        }
 }
 
 /* --- drawn faults --- */
@@ -71,8 +73,8 @@ static void undo(const struct undo *u)
     case UNDO_SERVER_UNGUARDED:
         faults_mend_settings(s);
         break;
-    case UNDO_SERVER_DISK:
-        s->disk_hangs = false;
+    case UNDO_SERVER_IMPAIRED:
+        faults_mend_server(s);
         break;
     case UNDO_SITE_DOWN:
         site_start(w, (site_id)u->a);
@@ -143,6 +145,11 @@ static void fault_node(struct world *w)
     }
 }
 
+static void impair(struct server *s)
+{
+    faults_impair(s, (enum impairment)sim_random(s->world->sim, IMPAIR_COUNT));
+}
+
 static void fault_server(struct world *w)
 {
     struct world_service *ws = faults_service(w);
@@ -155,7 +162,7 @@ static void fault_server(struct world *w)
         server_kill(s);
         faults_later(w, UNDO_SERVER_DOWN, i, 10000);
     } else if (sim_chance(w->sim, 500000)) {
-        faults_hang_disk(s);
+        impair(s);
     } else {
         sim_note(w->sim, "server %u of service %u is paused", s->site, ws->number);
         server_pause(s);
@@ -300,9 +307,11 @@ static void lag_and_lose(struct world *w)
 /* What failovers are made of: the primary's site is lost, or a person moves the service while it lives. */
 static void draw_focused(struct world *w)
 {
-    switch (sim_random(w->sim, 18)) {
+    switch (sim_random(w->sim, 20)) {
     case 17:
-        faults_hang_disk(&faults_service(w)->servers[faults_primary_site(w)]);
+    case 18:
+    case 19:
+        impair(&faults_service(w)->servers[sim_random(w->sim, w->server_count)]);
         return;
     case 16:
         people_vouch_and_it_starts_again(w);

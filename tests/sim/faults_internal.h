@@ -10,12 +10,22 @@ enum undo_kind {
     UNDO_SERVER_DOWN,
     UNDO_SERVER_PAUSE,
     UNDO_SERVER_UNGUARDED,
-    UNDO_SERVER_DISK,
+    UNDO_SERVER_IMPAIRED,
     UNDO_SITE_DOWN,
     UNDO_SITE_PAUSE,
     UNDO_DISK,
     UNDO_LAG,
     UNDO_NET
+};
+
+/* What may be wrong with a server that runs. */
+enum impairment {
+    IMPAIR_DISK,
+    IMPAIR_REPLAY,
+    IMPAIR_FIREWALL,
+    IMPAIR_LOGIN, /* from here on no lasting flaws: coordd's own probes warn of these, or get over them */
+    IMPAIR_PACE,
+    IMPAIR_COUNT
 };
 
 /* Ends the fault of this kind at `a`, at a time that is drawn now. */
@@ -41,7 +51,9 @@ void faults_wall_clock(struct world *w);
 bool faults_may_wipe(const struct world *w, const struct simnode *n);
 void faults_wipe(struct world *w);
 void faults_lag(struct world *w);
-void faults_hang_disk(struct server *s);
+void faults_impair(struct server *s, enum impairment kind);
+/* Ends every impairment. */
+void faults_mend_server(struct server *s);
 /* The primary's disk is replaced, and somebody starts an older copy there. */
 void faults_restore(struct world *w);
 /* Somebody's tool writes the settings of the primary's server anew, without lease_guard, and starts it again. */

@@ -264,11 +264,26 @@ void faults_lag(struct world *w)
         w->nodes[s->site]->wall_jump_ms -= sim_between(w->sim, 1, WALL_JUMP_MAX_MS);
 }
 
-void faults_hang_disk(struct server *s)
+void faults_impair(struct server *s, enum impairment kind)
 {
-    sim_note(s->world->sim, "the disk of server %u of service %u hangs", s->site, s->service->number);
-    s->disk_hangs = true;
-    faults_later(s->world, UNDO_SERVER_DISK, faults_server_number(s), 40000);
+    const struct {
+        bool *flag;
+        const char *words;
+    } rows[IMPAIR_COUNT] = { [IMPAIR_DISK] = { &s->disk_hangs, "its disk hangs" },
+                             [IMPAIR_REPLAY] = { &s->replay_stalls, "its replay stalls" },
+                             [IMPAIR_FIREWALL] = { &s->firewalled, "it is reached by no other host" },
+                             [IMPAIR_LOGIN] = { &s->refuses_probes, "it refuses the probes' login" },
+                             [IMPAIR_PACE] = { &s->logins_wait, "the nodes have no time to log in" } };
+
+    sim_note(s->world->sim, "server %u of service %u: %s", s->site, s->service->number, rows[kind].words);
+    s->replayed = *server_replayed(s);
+    *rows[kind].flag = true;
+    faults_later(s->world, UNDO_SERVER_IMPAIRED, faults_server_number(s), 40000);
+}
+
+void faults_mend_server(struct server *s)
+{
+    s->disk_hangs = s->replay_stalls = s->refuses_probes = s->logins_wait = s->firewalled = false;
 }
 
 void faults_restore(struct world *w)

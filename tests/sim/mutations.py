@@ -99,9 +99,6 @@ BY_SEEDS = {
         "a step's result counts whichever operation, attempt and epoch it is of",
         ('coordinator/core/fsm_operation.c', 'svc->present && svc->operation.id == id && operation_active(&svc->operation)', 'svc->present && operation_active(&svc->operation)'),
         ('coordinator/core/fsm_step.c', 'if (run->state != RUN_ASSIGNED || in->attempt != run->attempt || in->epoch != run->epoch ||', 'if (run->state != RUN_ASSIGNED ||')),
-    'veto_ignored': Mutant(
-        'a write that was seen after the expiry does not speak against the expiry',
-        ('coordinator/core/certificate.c', 'if (proof->veto.epoch == lease->epoch) {', 'if (0) {')),
     'gate_skipped': Mutant(
         'a paused service is moved all the same',
         ('coordinator/core/gates.c', 'return svc->paused;', 'return false;'),
@@ -310,6 +307,9 @@ BY_RESTORED = {
 
 # Found by test_stand_in: no seed promotes a standby under broken glass.
 BY_STAND_IN = {
+    'veto_ignored': Mutant(
+        'a write that was seen after the expiry does not speak against the expiry',
+        ('coordinator/core/certificate.c', 'if (proof->veto.epoch == lease->epoch) {', 'if (0) {')),
     'lease_beside_a_stand_in': Mutant(
         'the log extends the lease although it knows a stand-in',
         ('coordinator/core/fsm_lease.c', 'if (rival_stand_in(svc) != SITE_NONE)', 'if (0)')),

@@ -196,6 +196,7 @@ static void start(struct server *s, bool break_glass)
         sim_after(s->world->sim, sim_between(s->world->sim, 0, REPLAY_MAX_US), &s->process, on_replayed, NULL, s);
     s->streamed_us = INT64_MIN;
     s->streamed_lsn = s->primary_lsn = 0;
+    s->replay_stalls = false;
     s->guard = guard_rules_start(sim_random(s->world->sim, UINT64_MAX) + 1, break_glass, false, false);
     s->partner = (struct partner_rules){ 0 };
     follow_seal(s);
@@ -241,6 +242,9 @@ void server_kill(struct server *s)
     s->running = false;
     s->guard = (struct guard_rules){ 0 };
     s->partner = (struct partner_rules){ 0 };
+    for (struct server *to = s->service->servers; to < s->service->servers + s->world->server_count; to++)
+        if (to->upstream == s->site && !s->host_dead && !s->firewalled && !s->world->net.links[s->host][to->host].cut)
+            to->streamed_us = INT64_MIN; /* its host resets the connection */
     sim_process_end(s->world->sim, &s->process);
     sim_note(s->world->sim, "server %u of service %u is dead", s->site, s->service->number);
 }

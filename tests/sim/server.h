@@ -56,6 +56,7 @@ struct server {
     struct wal promoted_at; /* where this life has left recovery by a promotion; zeros: it has not */
     bool lagging;           /* hears how far the primary is, and receives nothing of it */
     bool disk_hangs;        /* it answers reads, and its guard answers; it writes and receives nothing */
+    bool replay_stalls;     /* it receives WAL, and its reads show none of it */
     bool unresolved;        /* the nodes wait for the address of its name */
     bool logins_wait;       /* the nodes have no time to log in here (probe/login_pace) */
     bool firewalled;        /* serves its own host only; the node beside it is still reached */
@@ -80,6 +81,7 @@ struct server {
     struct partner_rules partner;
     struct partner_slot slot;
     struct wal wal;
+    struct wal replayed;         /* while its replay stalls: what its reads show */
     int64_t streamed_us;         /* own clock, when WAL last arrived; INT64_MIN: not in this life */
     uint64_t streamed_lsn;       /* how far it then was */
     uint64_t primary_lsn;        /* the primary's position, as last told with the WAL */
@@ -96,6 +98,11 @@ struct server {
 static inline directory_id server_directory(const struct server *s)
 {
     return s->restored_count + 1;
+}
+
+static inline const struct wal *server_replayed(const struct server *s)
+{
+    return s->in_recovery && s->replay_stalls ? &s->replayed : &s->wal;
 }
 
 void server_init(struct server *s, struct world_service *service, site_id site, unsigned host);

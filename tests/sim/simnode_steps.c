@@ -112,7 +112,7 @@ static void do_sever(struct server *s, struct effect *e)
     s->severed = s->in_recovery; /* an old primary receives nothing, and has its position all the same */
     *p = (struct position){ .known = true, .timeline = s->wal.timeline, .lsn = s->wal.lsn };
     if (s->in_recovery)
-        p->replayed_lsn = s->wal.lsn;
+        p->replayed_lsn = server_replayed(s)->lsn;
     else
         p->guard_lsn = s->wal.lsn;
     if (e->fenced_lsn > s->primary_lsn)

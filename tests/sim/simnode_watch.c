@@ -94,8 +94,10 @@ static void look_ended(struct watch *watch, struct look_slot *slot, const struct
     if (reply->put_off) {
         struct probe_result result = { .outcome = PROBE_NEUTRAL, .put_off = true, .view.reached = true };
 
-        slot->begun.look = LOOK_READ_PERSISTENT;
-        (void)sight_take(&watch->sight, svc, &slot->begun, &result, simnode_wall_ms(n));
+        for (slot->begun.look = 0; slot->begun.look < LOOK_COUNT; slot->begun.look++)
+            if (slot->begun.look != LOOK_TCP && slot->begun.look != LOOK_HTTP)
+                (void)sight_take(&watch->sight, svc, &slot->begun, &result, simnode_wall_ms(n));
+        node_look_changed(&n->node, watch->service, watch->sight.site);
         return;
     }
     if (read == PROBE_OK)
@@ -152,6 +154,7 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
     struct server *s = receiver;
     struct look_reply reply = { .request = *(const struct look_request *)data };
     struct simnode *n = s->world->nodes[reply.request.node];
+    bool sends_canary = reply.request.canary && !s->refuses_probes && !s->logins_wait;
 
     (void)from;
     ASSERT(size_bytes == sizeof(struct look_request));
@@ -159,23 +162,23 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
     reply.put_off = s->logins_wait;
     reply.canary = PROBE_NEUTRAL;
     reply.read = s->refuses_probes ? PROBE_NEUTRAL : PROBE_OK;
-    if (reply.request.canary && !s->refuses_probes && server_write(s)) {
+    if (sends_canary && server_write(s)) {
         s->wal.canary_ms[reply.request.node] = reply.request.wall_ms;
         s->wal.canary_epoch = reply.request.epoch;
         reply.canary = PROBE_OK;
-    } else if (reply.request.canary && !s->refuses_probes && server_passes(s)) {
+    } else if (sends_canary && server_passes(s)) {
         reply.canary = PROBE_FAILED; /* its commit hangs */
     }
     reply.view =
         (struct postgres_view){ .in_recovery = s->in_recovery,
                                 .received_lsn = s->in_recovery ? s->wal.lsn : 0,
-                                .replayed_lsn = s->in_recovery ? s->wal.lsn : 0,
+                                .replayed_lsn = s->in_recovery ? server_replayed(s)->lsn : 0,
                                 .streamed_lsn = s->in_recovery ? s->streamed_lsn : 0,
                                 .current_lsn = !s->in_recovery && s->world->options.tells_position ? s->wal.lsn : 0,
                                 .received_timeline = server_streams(s) ? s->wal.timeline : 0,
                                 .receiver_streaming = server_streams(s),
                                 .misses_standby = misses_standby(s),
-                                .canary_own_written_ms = s->wal.canary_ms[reply.request.node],
+                                .canary_own_written_ms = server_replayed(s)->canary_ms[reply.request.node],
                                 .canary_epoch = s->in_recovery || reply.request.canary ? 0 : s->wal.canary_epoch,
                                 .timeline = s->in_recovery ? 0 : s->wal.timeline,
                                 .system_identifier = s->system,
@@ -183,7 +186,7 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
                                 .glass_timeline =
                                     s->guard.break_glass && !s->unguarded && !s->in_recovery ? s->wal.timeline : 0,
                                 .reached = true,
-                                .guard_closed = reply.request.canary && reply.canary == PROBE_NEUTRAL };
+                                .guard_closed = sends_canary && reply.canary == PROBE_NEUTRAL };
     if (reply.view.receiver_streaming) {
         text_set(reply.view.sender_host, sizeof reply.view.sender_host, "host-%u", s->upstream);
         reply.view.sender_port = s->service->servers[s->upstream].port;

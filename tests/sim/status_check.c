@@ -118,7 +118,8 @@ static void repair(struct world_service *ws)
 static const struct server *misled_standby(const struct world_service *ws)
 {
     for (const struct server *s = ws->servers; s < ws->servers + ws->world->server_count; s++)
-        if (s->site != ws->primary && !s->is_led_by_hand && (s->upstream != ws->primary || s->severed || s->lacks_slot))
+        if (s->site != ws->primary && !s->is_led_by_hand && !s->switched_off &&
+            (s->upstream != ws->primary || s->severed || s->lacks_slot))
             return s;
     return NULL;
 }
@@ -146,7 +147,8 @@ static void add_a_flaw(struct world_service *ws)
 
     switch (sim_random(w->sim, 9)) {
     case 4:
-        faults_hang_disk(s);
+    case 5:
+        faults_impair(s, (enum impairment)sim_random(w->sim, IMPAIR_LOGIN));
         return;
     case 0:
         if (n->up)
@@ -218,7 +220,7 @@ static void lose_the_primary(struct world_service *ws)
 
     switch (sim_random(w->sim, 8)) {
     case 6:
-        faults_hang_disk(s);
+        faults_impair(s, IMPAIR_DISK);
         return;
     case 0:
         site_kill(w, s->site);

@@ -132,17 +132,19 @@ static struct world *begin_handing_on(uint64_t seed)
     return w;
 }
 
-/* A restart makes the standby's node forget its count. */
+/* Each restart makes the standby's node forget its count. */
 TEST(the_log_counts_renewals_that_are_handed_on)
 {
     for (uint64_t seed = 1; seed <= CASES; seed++) {
         struct world *w = begin_handing_on(seed);
 
         service(w)->servers[0].firewalled = true;
-        world_run(w, 5 * SIM_US_PER_S);
-        simnode_crash(w->nodes[1]);
-        simnode_start(w->nodes[1]);
-        lose_primary_after(w, TOO_LONG_US, false);
+        for (unsigned restart = 0; restart < 3; restart++) {
+            world_run(w, 5 * SIM_US_PER_S);
+            simnode_crash(w->nodes[1]);
+            simnode_start(w->nodes[1]);
+        }
+        lose_primary_after(w, 5 * SIM_US_PER_S, false);
     }
 }
 

@@ -164,7 +164,7 @@ TEST(a_stand_in_that_lets_no_probe_in_is_found_by_its_guard_and_not_forgotten)
 /* Its node has seen no entry since the cut, so only its own clock tells that the primary was away. */
 TEST(a_primary_that_finds_the_stand_in_before_a_leader_acknowledges_nothing)
 {
-    for (uint64_t seed = 1; seed <= 10 * CASES; seed++) { /* in most, another rule holds the renewal back too */
+    for (uint64_t seed = 1; seed <= 20 * CASES; seed++) { /* in most, another rule holds the renewal back too */
         struct world *w = begin(seed, 2, 3);
 
         if (seed % 3 != 0) { /* as the leader it appends a renewal that is committed only after the cut */
@@ -182,6 +182,25 @@ TEST(a_primary_that_finds_the_stand_in_before_a_leader_acknowledges_nothing)
         EXPECT(w, stays_closed(w, 2 * TTL_US));
         site_start(w, 2);
         choose_and_end(w, seed % 2);
+    }
+}
+
+/* The primary's node is dead, so only the canaries of the others show that its server writes without a lease. */
+TEST(an_expiry_proves_nothing_once_a_write_was_seen_after_it)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world_options options = world_options_default();
+        struct world *w = boot(create_with(seed, &options));
+
+        simnode_crash(w->nodes[0]);
+        server_kill(&service(w)->servers[0]);
+        server_start_with_broken_glass(&service(w)->servers[0]);
+        world_run(w, 2 * TTL_US);
+        EXPECT(w, service_vetoed(world_service(service(w))));
+        site_kill(w, 0);
+        world_run(w, 5 * TTL_US);
+        EXPECT(w, service(w)->primary == 0 && service(w)->operation_state == OPERATION_RUNNING);
+        end(w);
     }
 }
 
