@@ -78,6 +78,14 @@ static bool renewals_mean_writes(const struct state *s, const struct service *sv
     return standby_primary_writes(s, svc) || verdict_renews_unheard(s, svc) || standby_primary_is_unseen(s, svc);
 }
 
+/* A node that starts applies old renewals until it acts. They must not look like writes during a silence that began before. */
+static int64_t unnoticed_while_acting_us(const struct node *n, const struct node_look *own)
+{
+    int64_t acting_us = node_now_us(n) - n->acts_since_us;
+
+    return own->unnoticed_us < acting_us ? own->unnoticed_us : acting_us;
+}
+
 /* core/standby counts what this site's standby misses, but only from this node's report on. That report is late if the stream has ended silently, or if there was
  * no leader while the primary wrote: on promises, which node_promise.c counts, or without a lease. In those cases this node counts, until the standby streams again. */
 static void count_missed(struct node *n, service_id service, struct node_look *own)
@@ -87,7 +95,7 @@ static void count_missed(struct node *n, service_id service, struct node_look *o
     int64_t written_us = seen->seen_us - (svc->renewed_ms - svc->written_ms) * 1000;
     /* What a partner has not received was acknowledged to nobody. */
     bool is_partner = svc->partner.in_sync && svc->partner.site == node_site(n);
-    int64_t unnoticed_us = is_partner ? 0 : own->unnoticed_us;
+    int64_t unnoticed_us = is_partner ? 0 : unnoticed_while_acting_us(n, own);
     bool writes_unleased = node_acts(n) && service_may_write_unleased(svc) && standby_primary_writes(n->state, svc);
 
     if (own->opinion.streaming) {

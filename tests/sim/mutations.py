@@ -257,6 +257,9 @@ BY_MISSED = {
     'silence_counts_only_after_a_rise': Mutant(
         'a node that has never seen the WAL position rise does not count the silence',
         ('coordinator/core/sight.c', '|| s->received_lsn == 0)\n        return 0;', '|| !s->has_risen)\n        return 0;')),
+    'catching_up_counts_as_writes': Mutant(
+        'a restarted node takes the old renewals that it applies for writes that its standby has missed',
+        ('coordinator/node/node_watch.c', 'node_now_us(n) - n->acts_since_us;', 'node_now_us(n) + 0 * n->acts_since_us;')),
     'silence_not_counted': Mutant(
         'the time until a silent stream is noticed does not count as missed',
         ('coordinator/node/node_watch.c', 'node_now_us(n) - unnoticed_us;', 'node_now_us(n);')),

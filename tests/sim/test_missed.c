@@ -1,6 +1,7 @@
 /* A standby receives nothing for longer than max_lag_seconds, 10 s, and then the primary is lost. The log and the standby's node both count that time, and in
  * most seeds one makes up for the other. Here only one count can know. Five nodes: site 2 has three witnesses. */
 #include "core/standby.h"
+#include "node/node_parts.h"
 #include "tests/sim/faults_internal.h"
 #include "tests/sim/scenario.h"
 
@@ -161,6 +162,33 @@ TEST(the_silence_counts_from_the_first_read)
         simnode_crash(w->nodes[1]);
         simnode_start(w->nodes[1]);
         lose_primary_after(w, within ? 5 * SIM_US_PER_S : TOO_LONG_US, within);
+    }
+}
+
+/* The node applies the last renewals only when a leader is back. They are not from that time. */
+TEST(the_wait_of_a_restarted_node_for_a_leader_is_not_missed)
+{
+    struct world_options options = world_options_default();
+
+    options.max_lag_ms = 5000;
+    options.snapshot_threshold = 20; /* it probes what its snapshot names */
+    for (uint64_t seed = 1; seed <= 2 * CASES; seed++) {
+        struct world *w;
+
+        options.silence_us = seed > CASES ? SIGHT_NO_WAL_US : 2 * SIM_US_PER_S;
+        w = boot(create_with(seed, &options));
+        world_run(w, TOO_LONG_US);
+        simnode_crash(w->nodes[1]);
+        world_run(w, SIM_US_PER_S);
+        site_kill(w, 0);
+        site_kill(w, 2);
+        simnode_start(w->nodes[1]);
+        world_run(w, 8 * SIM_US_PER_S);
+        site_start(w, 2);
+        world_run(w, TOO_LONG_US);
+        if (node_missed_too_much(&w->nodes[1]->node, 0))
+            sim_fail(w->sim, "the standby has missed too much, though nothing was written");
+        end(w);
     }
 }
 
