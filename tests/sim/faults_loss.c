@@ -2,6 +2,7 @@
  * blind the nodes at the same time. world_check.c judges the promotion, if one follows. */
 #include "tests/sim/faults_internal.h"
 
+#include "node/node_parts.h"
 #include "tests/sim/simnode.h"
 
 #define READY_US (5 * SIM_US_PER_S)     /* for a rebuilt standby to become ready */
@@ -43,6 +44,34 @@ static void cut_nodes(struct world *w, unsigned primary_host)
     }
 }
 
+/* To the primary or to a standby, in the middle of it. */
+static void add_a_mishap(struct world_service *ws)
+{
+    struct world *w = ws->world;
+    struct server *s = &ws->servers[sim_random(w->sim, w->server_count)];
+    struct simnode *n = w->nodes[s->site];
+
+    switch (sim_random(w->sim, 4)) {
+    case 0:
+        if (s->running) {
+            server_kill(s);
+            server_start(s);
+        }
+        return;
+    case 1: /* without a leader, a restart forgets the count */
+        if (n->up && !n->fatal && node_knows_leader(&n->node)) {
+            simnode_crash(n);
+            simnode_start(n);
+        }
+        return;
+    case 2: /* a standby that no probe reads has a wider bound: docs/safety.md, Limits */
+        faults_impair(s, (enum impairment)sim_random(w->sim, s->site == ws->primary ? IMPAIR_COUNT : IMPAIR_LOGIN));
+        return;
+    default:
+        return;
+    }
+}
+
 static void lose(struct server *primary)
 {
     switch (sim_random(primary->world->sim, 3)) {
@@ -61,7 +90,7 @@ static void lose(struct server *primary)
 void faults_starve_and_lose(struct world *w)
 {
     struct world_service *ws = faults_service(w);
-    int64_t allowed_us, starved_us, cut_us;
+    int64_t allowed_us, starved_us, cut_us, mishap_us;
     bool paused = sim_chance(w->sim, 400000);
     struct server *primary;
 
@@ -82,7 +111,10 @@ void faults_starve_and_lose(struct world *w)
     cut_nodes(w, primary->host);
     if (paused && sim_chance(w->sim, 500000))
         people_set(ws, SERVICE_RESUME);
-    world_run(w, cut_us);
+    mishap_us = sim_chance(w->sim, 300000) ? 0 : sim_between(w->sim, 0, cut_us);
+    world_run(w, mishap_us);
+    add_a_mishap(ws);
+    world_run(w, cut_us - mishap_us);
     net_heal(&w->net);
     sim_note(w->sim, "network heals");
     world_run(w, starved_us - cut_us);
