@@ -220,13 +220,12 @@ void dig(const struct dns_server *s, const char *name, const char *type, char *o
 {
     char command[256];
 
-    (void)snprintf(command, sizeof command,
-                   "dig +short +time=2 +tries=3 -p %u @127.0.0.1 %s %s 2>/dev/null | grep -v '^;'", s->port, name,
-                   type);
+    (void)snprintf(command, sizeof command, "dig +short +tcp +time=10 +tries=1 -p %u @127.0.0.1 %s %s 2>&1", s->port,
+                   name, type);
     FILE *f = popen(command, "r");
     MUST(f != NULL);
     size_t n = fread(out, 1, capacity_bytes - 1, f);
-    (void)pclose(f); /* an empty output says it all */
+    (void)pclose(f); /* if no answer came, the output says so, and differs from an empty answer */
     while (n > 0 && out[n - 1] == '\n')
         n--;
     out[n] = '\0';

@@ -32,7 +32,7 @@ void dns_server_thaw(const struct dns_server *s);
 /* Runs nsupdate with `lines` (zone and server are added), signed by the key that is allowed. True when the server took it. */
 bool nsupdate(const struct dns_server *s, const char *lines);
 
-/* What dig +short prints, without its last newline. */
+/* What dig +short prints, without its last newline; its complaint if no answer came. */
 void dig(const struct dns_server *s, const char *name, const char *type, char *out, size_t capacity_bytes);
 
 #endif
