@@ -80,7 +80,7 @@ class Api(support.LabTest):
         code, out, err = self.ctl("bob", self.nodes, "status")
         self.assertEqual(code, 0, err)
         self.assertIn(f"coordctl: {self.nodes[0].api}: Connection refused; asking {self.nodes[1].api}\n", err)
-        self.assertIn(f"node {self.nodes[1].name} at", out)
+        self.assertRegex(out, f"^node ({self.nodes[1].name}|{self.nodes[2].name}) at")  # one that has no leader yet is passed over
 
     def test_a_node_whose_certificate_is_refused_is_said_and_another_one_asked(self):
         odd, *others = self.nodes
@@ -94,7 +94,7 @@ class Api(support.LabTest):
         odd.await_log("event=started ")
         _, out, err = self.ctl("bob", self.nodes, "status")
         self.assertIn(f"another authority signed it; asking {others[0].api}\n", err)
-        self.assertIn(f"node {others[0].name} at", out)
+        self.assertRegex(out, f"^node ({others[0].name}|{others[1].name}) at")
         others[0].kill()
         _, out, err = self.ctl("bob", [odd, others[0]], "status", "--json")
         self.assertIn("another authority signed it", out + err)
