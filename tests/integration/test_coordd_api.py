@@ -74,13 +74,18 @@ class Api(support.LabTest):
         said = Path(f"/proc/{self.nodes[0].child.pid}/limits").read_text(encoding="utf-8")
         self.assertRegex(said, rf"Max open files +{min(limits[1], 65536)} ")
 
+    def assert_answered_by_first_with_leader(self, nodes, out, err):
+        """If none has a leader, the first one answers."""
+        led = [node for node in nodes if not any(node.api in line and "has no leader" in line for line in err.splitlines())]
+        self.assertIn(f"node {(led or nodes)[0].name} at", out, err)
+
     def test_a_node_that_is_away_is_said_and_another_one_asked(self):
         self.start(*self.nodes)
         self.nodes[0].kill()
         code, out, err = self.ctl("bob", self.nodes, "status")
         self.assertEqual(code, 0, err)
         self.assertIn(f"coordctl: {self.nodes[0].api}: Connection refused; asking {self.nodes[1].api}\n", err)
-        self.assertRegex(out, f"^node ({self.nodes[1].name}|{self.nodes[2].name}) at")  # one that has no leader yet is passed over
+        self.assert_answered_by_first_with_leader(self.nodes[1:], out, err)
 
     def test_a_node_whose_certificate_is_refused_is_said_and_another_one_asked(self):
         odd, *others = self.nodes
@@ -94,7 +99,7 @@ class Api(support.LabTest):
         odd.await_log("event=started ")
         _, out, err = self.ctl("bob", self.nodes, "status")
         self.assertIn(f"another authority signed it; asking {others[0].api}\n", err)
-        self.assertRegex(out, f"^node ({others[0].name}|{others[1].name}) at")
+        self.assert_answered_by_first_with_leader(others, out, err)
         others[0].kill()
         _, out, err = self.ctl("bob", [odd, others[0]], "status", "--json")
         self.assertIn("another authority signed it", out + err)
