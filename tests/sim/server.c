@@ -56,13 +56,17 @@ static void note_history(struct server *s)
     s->history[s->history_count++ % HISTORY_MAX] = (struct acknowledged){ s->acknowledged_lsn, s->acknowledged_us };
 }
 
-int64_t server_acknowledged_us(const struct server *s, uint64_t lsn)
+int64_t server_acknowledged_us(const struct server *s, uint64_t lsn, struct span in)
 {
     unsigned kept = s->history_count < HISTORY_MAX ? s->history_count : HISTORY_MAX;
     int64_t sum_us = 0;
 
-    for (unsigned i = s->history_count - kept; i < s->history_count; i++)
-        sum_us += s->history[i % HISTORY_MAX].lsn > lsn ? HISTORY_EVERY_US : 0;
+    for (unsigned i = s->history_count - kept; i < s->history_count; i++) {
+        const struct acknowledged *a = &s->history[i % HISTORY_MAX];
+
+        if (a->lsn > lsn && a->us >= in.from_us && a->us < in.until_us)
+            sum_us += HISTORY_EVERY_US;
+    }
     return sum_us;
 }
 

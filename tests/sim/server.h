@@ -32,6 +32,11 @@ struct wal {
     epoch_t canary_epoch;         /* of its newest row */
 };
 
+/* Of simulated time. */
+struct span {
+    int64_t from_us, until_us;
+};
+
 /* When a primary had acknowledged up to which position: what a promotion loses is told in time. */
 struct acknowledged {
     uint64_t lsn;
@@ -143,7 +148,7 @@ void server_use_archive(struct server *s);
 void server_confirm(const struct server *s, struct server *primary, const struct wal *wal);
 /* For how long it has acknowledged writes with a position above `lsn` on its timeline, as far back as its history goes. Time in which it
  * acknowledged nothing does not count. */
-int64_t server_acknowledged_us(const struct server *s, uint64_t lsn);
+int64_t server_acknowledged_us(const struct server *s, uint64_t lsn, struct span in);
 /* Does `standby` hold nothing that `primary`, a server of the same service, does not? */
 bool server_follows(const struct server *standby, const struct wal *primary);
 bool wal_is_part_of(const struct world_service *ws, const struct wal *part, const struct wal *whole);

@@ -389,7 +389,8 @@ void simnode_crash(struct simnode *n)
     sim_note(n->world->sim, "node %u crashes", n->number);
     arena_enter(&n->arena);
     n->up = false;
-    n->crashed_us = n->world->sim->now_us;
+    if (n->unnoticed.until_us != INT64_MAX)
+        n->unnoticed = (struct span){ n->world->sim->now_us, INT64_MAX };
     node_close(&n->node);
     raft_io_mem_crash(n->io);
     forward_destroy(n->forward);

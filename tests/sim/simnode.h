@@ -42,8 +42,8 @@ struct simnode {
     bool has_servers; /* on the same host: one of each service */
     bool up;
     bool fatal;
-    int64_t crashed_us; /* simulated time of its last crash; 0: none */
-    bool wiped;         /* its data directory is gone: it does not start any more */
+    struct span unnoticed; /* from its last crash until the log calls it silent, or has its new start */
+    bool wiped;            /* its data directory is gone: it does not start any more */
     int64_t wall_jump_ms;
     struct sim_process process;
     struct sim_clock clock;

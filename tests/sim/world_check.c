@@ -129,13 +129,14 @@ static bool glass_may_explain(const struct world_service *ws)
 
 /* For how long `from` has acknowledged what `to` lacks. A standby that missed a promotion and follows a server of the time before it lacks all
  * that was acknowledged on the new timeline. */
-static int64_t lacks_us(const struct world_service *ws, const struct server *to, const struct server *from)
+static int64_t lacks_us(const struct world_service *ws, const struct server *to, const struct server *from,
+                        struct span in)
 {
     if (to->wal.timeline == from->wal.timeline)
-        return server_acknowledged_us(from, to->wal.lsn);
+        return server_acknowledged_us(from, to->wal.lsn, in);
     if (server_follows(to, &from->wal) || from->acknowledged_us < ws->primary_since_us)
         return 0;
-    return server_acknowledged_us(from, 0);
+    return server_acknowledged_us(from, 0, in);
 }
 
 static void check_lossless(const struct world_service *ws, const struct server *from, const struct server *to)
@@ -174,6 +175,16 @@ int64_t world_loss_allowed_us(const struct world_service *ws)
     return notice_us + count_us + (int64_t)ws->ttl_ms * SIM_US_PER_MS + HISTORY_EVERY_US;
 }
 
+/* Nobody counts between the crash of a standby's node and the entry that tells of it. Without a leader that entry may be long in coming, but then the
+ * primary lacks the node's promise, and stops within one ttl. */
+static int64_t uncounted_us(const struct world_service *ws, const struct server *to, const struct server *from)
+{
+    int64_t written_us = lacks_us(ws, to, from, ws->world->nodes[to->site]->unnoticed);
+    int64_t ttl_us = (int64_t)ws->ttl_ms * SIM_US_PER_MS;
+
+    return written_us < ttl_us ? written_us : ttl_us;
+}
+
 /* Only a fence tells what a primary has written without a lease: docs/safety.md, Which server may lead. */
 static bool loss_has_no_limit(const struct world_service *ws, const struct operation *op)
 {
@@ -206,9 +217,8 @@ static void check_loss(struct world_service *ws, const struct service *svc)
                  to->primary_lsn - to->wal.lsn, svc->config.max_lag_bytes, ws->number);
     if (loss_has_no_limit(ws, &svc->operation) || (svc->operation.overrides & 1u << GATE_READY) != 0)
         return;
-    lost_us = lacks_us(ws, to, from);
-    if (ws->world->nodes[to->site]->crashed_us > ws->primary_since_us) /* perhaps while no leader could notice */
-        allowed_us += (int64_t)ws->ttl_ms * SIM_US_PER_MS;
+    lost_us = lacks_us(ws, to, from, (struct span){ 0, INT64_MAX });
+    allowed_us += uncounted_us(ws, to, from);
     if (lost_us > allowed_us)
         sim_fail(ws->world->sim,
                  "site %u is promoted at timeline %u lsn %" PRIu64 " and lacks %" PRId64
@@ -442,6 +452,17 @@ static void note_who_leads(struct world_service *ws, const struct service *svc)
             s->is_led_by_hand = s->is_led_by_hand && ws->removed;
 }
 
+static void notice_crashes(struct world *w, const struct state *s, const struct command *c)
+{
+    for (unsigned i = 0; i < w->options.node_count; i++) {
+        struct simnode *n = w->nodes[i];
+
+        if (n->unnoticed.until_us == INT64_MAX &&
+            (!state_heard(s, n->id) || (c->kind == COMMAND_NODE_STARTED && c->node_started.node == n->id)))
+            n->unnoticed.until_us = w->sim->now_us;
+    }
+}
+
 /* The first to apply an entry tells what the log has decided. */
 static void on_new_entry(struct world *w, const struct simnode *n, uint64_t index, const struct command *c,
                          bool accepted)
@@ -450,6 +471,7 @@ static void on_new_entry(struct world *w, const struct simnode *n, uint64_t inde
 
     w->applied_index = index;
     w->entry_count++;
+    notice_crashes(w, n->node.state, c);
     if (c->kind == COMMAND_GRANT && accepted && lease_live(&n->node.state->services[c->grant.service].lease))
         on_told(world_service_at(w, c->grant.service), n->node.state, &c->grant.enforcement.holding);
     if (c->kind == COMMAND_GRANT && accepted)
