@@ -69,7 +69,9 @@ static void submit_opinion(struct node *n, service_id service, site_id site, con
 
 bool node_missed_too_much(const struct node *n, service_id service)
 {
-    return n->services[service].missed_us > (int64_t)n->state->services[service].config.max_lag_ms * 1000;
+    const struct node_service *seen = &n->services[service];
+
+    return seen->missed_us + seen->blind_us > (int64_t)n->state->services[service].config.max_lag_ms * 1000;
 }
 
 /* A primary that hangs renews its lease too. But if another node hands the renewals on, or no probe gets in, nobody may be able to tell. */
@@ -86,17 +88,46 @@ static int64_t unnoticed_while_acting_us(const struct node *n, const struct node
     return own->unnoticed_us < acting_us ? own->unnoticed_us : acting_us;
 }
 
+/* What a partner has not received was acknowledged to nobody. */
+static bool is_partner(const struct node *n, const struct service *svc)
+{
+    return svc->partner.in_sync && svc->partner.site == node_site(n);
+}
+
+static bool writes_unleased(const struct node *n, const struct service *svc)
+{
+    return node_acts(n) && service_may_write_unleased(svc) && standby_primary_writes(n->state, svc);
+}
+
+static bool has_promised(const struct node *n, service_id service)
+{
+    return node_now_us(n) < n->promises.given[service].until_us;
+}
+
+/* A standby that no probe reads is taken to stream on, because the renewals show its lag (record 82). They do not while there is no leader, or while they are
+ * handed on. So that time counts as missed, until a read finds the standby streaming. */
+static void count_blind(struct node *n, service_id service, const struct node_look *own)
+{
+    struct node_service *seen = &n->services[service];
+    const struct service *svc = &n->state->services[service];
+    bool writes_untold = node_knows_leader(n) ? lease_live(&svc->lease) && verdict_renews_unheard(n->state, svc)
+                                              : has_promised(n, service) || writes_unleased(n, svc);
+
+    if (own->opinion.streaming && (own->read || is_partner(n, svc)))
+        seen->blind_us = 0;
+    else if (own->opinion.streaming && writes_untold && seen->counted_us != 0)
+        seen->blind_us += node_now_us(n) - seen->counted_us;
+    seen->counted_us = node_now_us(n);
+}
+
 /* core/standby counts what this site's standby misses, but only from this node's report on. That report is late if the stream has ended silently, or if there was
  * no leader while the primary wrote: on promises, which node_promise.c counts, or without a lease. In those cases this node counts, until the standby streams again. */
-static void count_missed(struct node *n, service_id service, struct node_look *own)
+static void count_missed(struct node *n, service_id service, const struct node_look *own)
 {
     struct node_service *seen = &n->services[service];
     const struct service *svc = &n->state->services[service];
     int64_t written_us = seen->seen_us - (svc->renewed_ms - svc->written_ms) * 1000;
-    /* What a partner has not received was acknowledged to nobody. */
-    bool is_partner = svc->partner.in_sync && svc->partner.site == node_site(n);
-    int64_t unnoticed_us = is_partner ? 0 : unnoticed_while_acting_us(n, own);
-    bool writes_unleased = node_acts(n) && service_may_write_unleased(svc) && standby_primary_writes(n->state, svc);
+    int64_t unnoticed_us = is_partner(n, svc) ? 0 : unnoticed_while_acting_us(n, own);
 
     if (own->opinion.streaming) {
         seen->unreceived_us = seen->missed_us = 0;
@@ -104,15 +135,13 @@ static void count_missed(struct node *n, service_id service, struct node_look *o
     }
     if (seen->unreceived_us == 0) {
         seen->unreceived_us = node_now_us(n) - unnoticed_us;
-        seen->missed_us = unnoticed_us > 0 || node_now_us(n) < n->promises.given[service].until_us ? 1 : 0;
+        seen->missed_us = unnoticed_us > 0 || has_promised(n, service) ? 1 : 0;
     }
-    if (writes_unleased && (seen->missed_us > 0 || !node_knows_leader(n)))
+    if (writes_unleased(n, svc) && (seen->missed_us > 0 || !node_knows_leader(n)))
         seen->missed_us = node_now_us(n) - seen->unreceived_us;
     else if (seen->missed_us > 0 && written_us - seen->unreceived_us > seen->missed_us &&
              renewals_mean_writes(n->state, svc))
         seen->missed_us = written_us - seen->unreceived_us;
-    if (node_missed_too_much(n, service))
-        own->opinion.ready = false;
 }
 
 /* `unread`: the probes of the site's address fail. */
@@ -160,7 +189,10 @@ void node_look_changed(struct node *n, service_id service, site_id site)
             now.opinion.ready = now.opinion.streaming = false;
             now.opinion.later_timeline = n->holder.services[service].timeline;
         }
+        count_blind(n, service, &now);
         count_missed(n, service, &now);
+        if (node_missed_too_much(n, service))
+            now.opinion.ready = false;
     }
     /* The last obstacle stands until the guard is asked again. NO_SOCKET does not: it would keep this node from being the executor, and only that one asks. */
     if (now.opinion.obstacle == OBSTACLE_UNKNOWN && view->opinions[slot].obstacle != OBSTACLE_NO_SOCKET)

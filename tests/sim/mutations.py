@@ -274,7 +274,16 @@ BY_MISSED = {
         ('coordinator/node/node_promise.c', 'seen->missed_us = now_us - seen->unreceived_us;', ';')),
     'pause_without_a_leader_not_counted': Mutant(
         'a standby stays ready whatever it misses in a pause while there is no leader',
-        ('coordinator/node/node_watch.c', 'if (writes_unleased &&', 'if (false &&')),
+        ('coordinator/node/node_watch.c', 'if (writes_unleased(n, svc) &&', 'if (false &&')),
+    'unread_standby_streams_on_promises': Mutant(
+        'a standby that no probe reads stays ready for as long as the primary serves on promises',
+        ('coordinator/node/node_watch.c', ': has_promised(n, service) || writes_unleased', ': writes_unleased')),
+    'unread_standby_streams_in_a_pause': Mutant(
+        'the same in a pause without a leader',
+        ('coordinator/node/node_watch.c', ' || writes_unleased(n, svc);', ';')),
+    'unread_standby_streams_while_handed_on': Mutant(
+        'the same while the renewals are handed on',
+        ('coordinator/node/node_watch.c', '? lease_live(&svc->lease) && verdict', '? false && verdict')),
     'missed_time_not_checked': Mutant(
         'a standby that received nothing while the primary wrote is a target',
         ('coordinator/core/standby.c', 'writes && !view->behind &&', 'false &&')),

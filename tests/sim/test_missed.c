@@ -165,6 +165,35 @@ TEST(the_silence_counts_from_the_first_read)
     }
 }
 
+enum no_position { ON_PROMISES, HANDED_ON, IN_A_PAUSE, NO_POSITION_COUNT };
+
+/* The standby's node last saw it stream, and no renewal tells the log how far the primary has come. */
+static void starve_unread(uint64_t seed, enum no_position how, bool within)
+{
+    struct world *w = how == HANDED_ON ? begin_handing_on(seed) : begin(seed);
+
+    if (how == IN_A_PAUSE)
+        people_set(service(w), SERVICE_PAUSE);
+    world_run(w, 2 * SIM_US_PER_S);
+    service(w)->servers[1].refuses_probes = true;
+    if (how != HANDED_ON)
+        site_kill(w, 2);
+    if (how == IN_A_PAUSE)
+        cut_primary_from(w, 1);
+    service(w)->servers[0].firewalled = true;
+    lose_primary_after(w, within ? 5 * SIM_US_PER_S : TOO_LONG_US, within);
+}
+
+TEST(a_standby_that_no_probe_reads_is_not_taken_to_stream_for_ever)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        starve_unread(seed, ON_PROMISES, true);
+        starve_unread(seed, HANDED_ON, true);
+        for (enum no_position how = 0; how < NO_POSITION_COUNT; how++)
+            starve_unread(seed, how, false);
+    }
+}
+
 /* The node applies the last renewals only when a leader is back. They are not from that time. */
 TEST(the_wait_of_a_restarted_node_for_a_leader_is_not_missed)
 {
