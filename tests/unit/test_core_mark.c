@@ -246,3 +246,13 @@ TEST_ON(during_a_promotion_the_mark_refuses_a_primary_of_an_older_timeline, stru
     assert_int_equal(mark_objection(mark, &has, SECOND), OBSTACLE_NONE);
     assert_false(mark_branched(mark, 3));
 }
+
+TEST_ON(a_primary_that_renews_in_recovery_is_an_outage_unless_a_canary_is_written, struct core *k)
+{
+    k->holding.in_recovery = true;
+    assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_WRITTEN) && core_renew(k, true), k);
+    assert_accepted(core_pass_in_log(k, 7000), k);
+    assert_false(core_app(k)->outage.lasts);
+    assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_UNKNOWN) && core_pass_in_log(k, 7000), k);
+    assert_true(core_app(k)->outage.lasts);
+}
