@@ -260,12 +260,14 @@ static bool holder_was_away(const struct state *s, const struct service *svc)
     return slot < 0 || !s->members[slot].heard || s->members[slot].heard_index > svc->lease.renewed_index;
 }
 
-/* The standby may have stopped receiving before the last renewal, and the log's own count stood still while nobody saw the primary write. */
-static int64_t lacks_since_ms(const struct service *svc, const struct operation *op, site_id standby)
+/* The standby may have stopped receiving before the last renewal, and the log's own count stood still while nobody saw the primary write. Its
+ * position shows that also if its node has not said so. */
+static int64_t lacks_since_ms(const struct service *svc, const struct operation *op, const struct step_run *standby)
 {
-    int64_t unreceived_ms = svc->views[standby].unreceived_ms;
+    int64_t unreceived_ms = svc->views[standby->site].unreceived_ms;
+    int64_t shown_ms = op->renewed_ms - standby_lag_shown_ms(svc, standby->position.lsn);
 
-    return unreceived_ms != 0 && unreceived_ms < op->renewed_ms ? unreceived_ms : op->renewed_ms;
+    return unreceived_ms != 0 && unreceived_ms < shown_ms ? unreceived_ms : shown_ms;
 }
 
 /* A primary that writes without a lease may go on from the sever to the fence. The two begin together, so a fence that ends at once holds no failover up. */
@@ -286,7 +288,7 @@ bool promotion_lacks_unleased_writes(const struct state *s, const struct operati
         return false;
     if (fence == NULL || fence->state != RUN_DONE || standby == NULL || standby->state != RUN_DONE)
         return false;
-    if (fence->ended_ms - lacks_since_ms(svc, op, standby->site) <= (int64_t)svc->config.max_lag_ms)
+    if (fence->ended_ms - lacks_since_ms(svc, op, standby) <= (int64_t)svc->config.max_lag_ms)
         return false;
     if (!fence->position.known) /* the server has stopped, and only a node that was in contact has told when */
         return holder_was_away(s, svc) || (service_vetoed(svc) && may_have_missed_too_much(svc, standby, fence));

@@ -345,6 +345,17 @@ TEST_ON(those_seconds_count_from_when_the_standby_last_received, struct core *k)
     assert_int_equal(candidate(k), SITE_NONE);
 }
 
+/* Its node has said that it streams. The five positions are 25 s apart. */
+TEST_ON(the_lag_that_the_renewals_show_is_added_to_them, struct core *k)
+{
+    core_app(k)->config.max_lag_ms = 100000;
+    assert_int_equal(candidate_after(k, false, 60000, 200), B);
+    core_app(k)->trail = (struct trail){ .lsns = { 80, 90, 100, 110, 120 } };
+    assert_int_equal(candidate(k), B);
+    core_app(k)->trail.lsns[2] = 101;
+    assert_int_equal(candidate(k), SITE_NONE);
+}
+
 TEST_ON(a_primary_that_wrote_nothing_without_its_lease_is_replaced_however_late, struct core *k)
 {
     assert_int_equal(candidate_after(k, false, 900000, 100), B);
