@@ -25,6 +25,9 @@ enum impairment {
     IMPAIR_FIREWALL,
     IMPAIR_LOGIN, /* from here on no lasting flaws: coordd's own probes warn of these, or get over them */
     IMPAIR_PACE,
+    IMPAIR_READ_ONLY,
+    IMPAIR_FULL,
+    IMPAIR_NEW_LOGINS,
     IMPAIR_COUNT
 };
 

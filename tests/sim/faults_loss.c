@@ -8,6 +8,7 @@
 #define READY_US (5 * SIM_US_PER_S)     /* for a rebuilt standby to become ready */
 #define COMMAND_US (2 * SIM_US_PER_S)   /* for a person's command to reach the guard */
 #define FAILOVER_US (10 * SIM_US_PER_S) /* after the lease has run out */
+#define CUTS_MAX 3
 
 static void stop_the_wal(struct server *primary)
 {
@@ -87,11 +88,36 @@ static void lose(struct server *primary)
     }
 }
 
+/* Each kind of cut has its own count of the missed time. With several in a row, those counts must add up. */
+static void starve(struct world_service *ws, const struct server *primary, int64_t span_us)
+{
+    struct world *w = ws->world;
+    int64_t cut_us = sim_chance(w->sim, 600000) ? span_us : sim_between(w->sim, span_us / 3, span_us);
+    int64_t mishap_us = sim_chance(w->sim, 300000) ? 0 : sim_between(w->sim, 0, cut_us);
+
+    cut_nodes(w, primary->host);
+    if (world_service(ws)->paused && sim_chance(w->sim, 500000))
+        people_set(ws, SERVICE_RESUME);
+    world_run(w, mishap_us);
+    add_a_mishap(ws);
+    world_run(w, cut_us - mishap_us);
+    net_heal(&w->net);
+    sim_note(w->sim, "network heals");
+    world_run(w, span_us - cut_us);
+}
+
+static void pause_perhaps(struct world_service *ws, uint32_t ppm)
+{
+    if (!sim_chance(ws->world->sim, ppm))
+        return;
+    people_set(ws, SERVICE_PAUSE);
+    world_run(ws->world, COMMAND_US);
+}
+
 void faults_starve_and_lose(struct world *w)
 {
     struct world_service *ws = faults_service(w);
-    int64_t allowed_us, starved_us, cut_us, mishap_us;
-    bool paused = sim_chance(w->sim, 400000);
+    int64_t cuts = sim_between(w->sim, 1, CUTS_MAX), allowed_us, starved_us;
     struct server *primary;
 
     people_rebuild(ws);
@@ -100,27 +126,17 @@ void faults_starve_and_lose(struct world *w)
     world_run(w, READY_US);
     allowed_us = world_loss_allowed_us(ws);
     starved_us = allowed_us + sim_between(w->sim, 0, allowed_us / 2);
-    cut_us = sim_chance(w->sim, 600000) ? starved_us : sim_between(w->sim, starved_us / 3, starved_us);
     w->faults_last = true;
-    if (paused) {
-        people_set(ws, SERVICE_PAUSE);
-        world_run(w, COMMAND_US);
-    }
+    pause_perhaps(ws, 400000);
     primary = &ws->servers[ws->primary];
     stop_the_wal(primary);
-    cut_nodes(w, primary->host);
-    if (paused && sim_chance(w->sim, 500000))
-        people_set(ws, SERVICE_RESUME);
-    mishap_us = sim_chance(w->sim, 300000) ? 0 : sim_between(w->sim, 0, cut_us);
-    world_run(w, mishap_us);
-    add_a_mishap(ws);
-    world_run(w, cut_us - mishap_us);
-    net_heal(&w->net);
-    sim_note(w->sim, "network heals");
-    world_run(w, starved_us - cut_us);
+    for (int64_t i = 0; i < cuts; i++) {
+        pause_perhaps(ws, i > 0 ? 200000 : 0);
+        starve(ws, primary, starved_us / cuts);
+    }
     lose(primary);
     world_run(w, COMMAND_US);
-    if (paused)
+    if (world_service(ws)->paused)
         people_set(ws, SERVICE_RESUME);
     world_run(w, ws->ttl_ms * SIM_US_PER_MS + FAILOVER_US);
 }

@@ -29,8 +29,8 @@ static void check_service(struct world_service *ws, bool same_leader)
     writes = ws->world->sim->now_us - s->acknowledged_us < SIM_US_PER_S;
     untold = !writes && !svc->outage.lasts && service_enforced(svc);
     /* Behind a firewall the outage is real for the clients at all other hosts. And only a canary shows that it is over. */
-    unended = writes && !s->firewalled && !s->refuses_probes && !s->logins_wait && svc->outage.lasts &&
-              !operation_active(&svc->operation) && lease_live(&svc->lease);
+    unended = writes && !s->firewalled && !s->refuses_probes && !s->logins_wait && !s->is_full && !s->logins_hang &&
+              svc->outage.lasts && !operation_active(&svc->operation) && lease_live(&svc->lease);
     ws->outage_wrong_s = same_leader && (untold || unended) ? ws->outage_wrong_s + 1 : 0;
     if (ws->outage_wrong_s > PATIENCE_S + svc->lease.ttl_ms / 1000)
         sim_fail(ws->world->sim, "for %u s service %u has acknowledged %s", ws->outage_wrong_s, ws->number,

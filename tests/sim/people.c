@@ -42,6 +42,8 @@ static void rebuild_others(struct world_service *ws, struct server *primary)
             sim_note(ws->world->sim, "people rebuild the server of site %u from site %u (service %u)", i, primary->site,
                      ws->number);
             server_rebuild(s, primary);
+        } else if (ws->world->options.no_rejoin && !s->is_led_by_hand) {
+            server_point_at(s, primary->site);
         } else if (s->severed) {
             s->severed = false;
         }

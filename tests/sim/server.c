@@ -81,7 +81,7 @@ void server_acknowledge(struct server *s, uint64_t lsn)
 
 bool server_write(struct server *s)
 {
-    if (!server_passes(s) || s->disk_hangs)
+    if (!server_passes(s) || s->disk_hangs || s->read_only)
         return false;
     world_on_write(s);
     s->wal.lsn++;
@@ -173,7 +173,7 @@ static void on_replayed(void *ctx)
 {
     struct server *s = ctx;
 
-    s->replaying = false;
+    s->replaying = s->starting = false;
     world_changed(s->service);
 }
 
@@ -196,7 +196,8 @@ static void start(struct server *s, bool break_glass)
         s->acknowledged_lsn = 0;
     s->replaying = !s->in_recovery;
     s->promoted_at = (struct wal){ 0 };
-    if (s->replaying)
+    s->starting = s->world->options.starts_slowly;
+    if (s->replaying || s->starting)
         sim_after(s->world->sim, sim_between(s->world->sim, 0, REPLAY_MAX_US), &s->process, on_replayed, NULL, s);
     s->streamed_us = INT64_MIN;
     s->streamed_lsn = s->primary_lsn = 0;

@@ -66,6 +66,10 @@ struct server {
     bool logins_wait;       /* the nodes have no time to log in here (probe/login_pace) */
     bool firewalled;        /* serves its own host only; the node beside it is still reached */
     bool refuses_probes;    /* their login; the clients get in */
+    bool is_full;           /* max_connections: only the sessions that are open go on */
+    bool logins_hang;       /* likewise, but a new one gets no answer */
+    bool read_only;         /* default_transaction_read_only */
+    bool starting;          /* it refuses every login, as until its WAL is consistent */
     bool is_led_by_hand;    /* since the last move, people have chained it, or left it out of the services file */
     bool glass_file;        /* left in the directory of a stopped one */
     bool severed;           /* by level: survives a restart */

@@ -121,6 +121,8 @@ static bool run_seed(const struct run_options *run, uint64_t seed, struct totals
     options.others = seed % 9 == 5;
     options.one_system = seed % 3 == 1;
     options.fence_leaves_running = seed % 17 < 4;
+    options.no_rejoin = seed % 17 < 2;
+    options.starts_slowly = seed % 31 < 20;
     options.votes_change = seed % 11 == 0;
     options.removals = seed % 13 == 4;
     if (seed % 29 < 14)

@@ -23,7 +23,8 @@ struct watch { /* one node's looks at one server */
     struct sight sight;
     struct look_slot slots[LOOKS_IN_FLIGHT];
     uint64_t next_number;
-    uint16_t port; /* as of the last look */
+    uint16_t port;    /* as of the last look */
+    uint32_t session; /* 1 + the life of the server in which the probe has a session open; 0: it has none */
     uint64_t config_version;
 };
 

@@ -240,9 +240,22 @@ static void on_is_old(void *ctx)
     sim_free(ctx);
 }
 
+static bool port_rejoins(void *ctx, service_id service)
+{
+    const struct simnode *n = ctx;
+
+    (void)service;
+    return n->has_servers && !n->world->options.no_rejoin;
+}
+
 static void port_is_old(void *ctx, service_id service, enum rejoin_scope scope)
 {
-    rejoin_later(ctx, service, 50, on_is_old)->scope = scope;
+    struct simnode *n = ctx;
+
+    if (n->world->options.no_rejoin)
+        node_server_is_old(&n->node, service, false, 0);
+    else
+        rejoin_later(n, service, 50, on_is_old)->scope = scope;
 }
 
 /* coord-rejoin refuses a server that may be the newer one (ask_primary in postgres/rejoin.sh). */
@@ -316,7 +329,7 @@ void simnode_guard_ports(struct node_ports *ports)
     ports->glass_found = glass_found;
     ports->guard = (struct guard_ops){ ports->ctx, port_status, port_open, port_bypass, port_close, port_partner };
     ports->restart = port_restart;
-    ports->rejoins = guarded; /* wherever there is a server */
+    ports->rejoins = port_rejoins;
     ports->is_old = port_is_old;
     ports->rejoin = port_rejoin;
     ports->rejoin_cancel = port_rejoin_cancel;

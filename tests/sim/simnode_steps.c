@@ -317,6 +317,10 @@ static void on_effect(void *receiver, unsigned from, const void *data, size_t si
         try_again(s, &e);
         return;
     }
+    if (s->starting && e.step != STEP_FENCE) {
+        try_again(s, &e);
+        return;
+    }
     if ((e.step == STEP_SEVER || (e.step == STEP_RECEIVE && !strange)) && s->in_recovery && s->wal.lsn < e.fenced_lsn &&
         e.patience_us > 0) {
         try_again(s, &e);

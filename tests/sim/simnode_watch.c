@@ -18,12 +18,14 @@ struct look_request {
     bool refused; /* answered by the host: nobody listens */
     int64_t wall_ms;
     epoch_t epoch;
+    uint32_t session; /* as in struct watch */
 };
 
 struct look_reply {
     struct look_request request;
     struct postgres_view view;
-    enum probe_outcome read, canary;
+    enum probe_outcome fresh, read, canary;
+    uint32_t session;
     bool application, put_off;
 };
 
@@ -79,10 +81,9 @@ static bool take(struct watch *watch, struct look_begun begun, enum look look, e
 /* One request stands for all kinds of look. `reply` NULL: the connection was refused, or no answer came in time. */
 static void look_ended(struct watch *watch, struct look_slot *slot, const struct look_reply *reply)
 {
-    static const struct look_reply failure = { .canary = PROBE_FAILED };
+    static const struct look_reply failure = { .fresh = PROBE_FAILED, .read = PROBE_FAILED, .canary = PROBE_FAILED };
     struct simnode *n = watch->node;
     const struct service *svc = service_of(watch);
-    enum probe_outcome read = reply != NULL ? reply->read : PROBE_FAILED;
     bool wrote = false;
 
     slot->open = false;
@@ -100,14 +101,15 @@ static void look_ended(struct watch *watch, struct look_slot *slot, const struct
         node_look_changed(&n->node, watch->service, watch->sight.site);
         return;
     }
-    if (read == PROBE_OK)
+    watch->session = reply->session;
+    if (reply->read == PROBE_OK)
         node_saw_server(&n->node, watch->service, watch->sight.site, reply->view.instance);
-    take(watch, slot->begun, LOOK_READ_FRESH, read, &reply->view);
+    take(watch, slot->begun, LOOK_READ_FRESH, reply->fresh, &reply->view);
     if (slot->canary) {
         wrote = take(watch, slot->begun, LOOK_CANARY, reply->canary, &reply->view) && reply->canary == PROBE_OK;
         take(watch, slot->begun, LOOK_HTTP, reply->application ? PROBE_OK : PROBE_FAILED, &reply->view);
     }
-    take(watch, slot->begun, LOOK_READ_PERSISTENT, read, &reply->view);
+    take(watch, slot->begun, LOOK_READ_PERSISTENT, reply->read, &reply->view);
     if (wrote)
         node_saw_write(&n->node, watch->service, watch->sight.site, slot->begun.epoch, slot->begun.looked_index);
     node_look_changed(&n->node, watch->service, watch->sight.site);
@@ -149,26 +151,43 @@ static bool misses_standby(const struct server *s)
            (partner == NULL || partner->upstream != s->site || partner->lacks_slot || !server_streams(partner));
 }
 
+/* What a new connection meets. */
+static enum probe_outcome log_in(const struct server *s, struct postgres_view *view)
+{
+    const char *sqlstate = s->starting ? "57P03" : s->refuses_probes ? "28P01" : s->is_full ? "53300" : "";
+
+    text_set(view->sqlstate, sizeof view->sqlstate, "%s", sqlstate);
+    if (s->starting || (sqlstate[0] == '\0' && s->logins_hang))
+        return PROBE_FAILED;
+    return sqlstate[0] == '\0' ? PROBE_OK : PROBE_NEUTRAL;
+}
+
+static enum probe_outcome write_canary(struct server *s, struct look_reply *reply)
+{
+    if (server_write(s)) {
+        s->wal.canary_ms[reply->request.node] = reply->request.wall_ms;
+        s->wal.canary_epoch = reply->request.epoch;
+        return PROBE_OK;
+    }
+    if (s->read_only)
+        text_set(reply->view.sqlstate, sizeof reply->view.sqlstate, "25006");
+    else if (server_passes(s))
+        return PROBE_FAILED; /* its commit hangs */
+    reply->view.guard_closed = !s->read_only;
+    return PROBE_NEUTRAL;
+}
+
 static void on_request(void *receiver, unsigned from, const void *data, size_t size_bytes)
 {
     struct server *s = receiver;
     struct look_reply reply = { .request = *(const struct look_request *)data };
     struct simnode *n = s->world->nodes[reply.request.node];
-    bool sends_canary = reply.request.canary && !s->refuses_probes && !s->logins_wait;
+    bool has_session = reply.request.session == s->process.life + 1 && !s->refuses_probes;
 
     (void)from;
     ASSERT(size_bytes == sizeof(struct look_request));
     reply.application = s->application;
     reply.put_off = s->logins_wait;
-    reply.canary = PROBE_NEUTRAL;
-    reply.read = s->refuses_probes ? PROBE_NEUTRAL : PROBE_OK;
-    if (sends_canary && server_write(s)) {
-        s->wal.canary_ms[reply.request.node] = reply.request.wall_ms;
-        s->wal.canary_epoch = reply.request.epoch;
-        reply.canary = PROBE_OK;
-    } else if (sends_canary && server_passes(s)) {
-        reply.canary = PROBE_FAILED; /* its commit hangs */
-    }
     reply.view =
         (struct postgres_view){ .in_recovery = s->in_recovery,
                                 .received_lsn = s->in_recovery ? s->wal.lsn : 0,
@@ -185,8 +204,12 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
                                 .instance = s->unguarded ? 0 : s->guard.instance,
                                 .glass_timeline =
                                     s->guard.break_glass && !s->unguarded && !s->in_recovery ? s->wal.timeline : 0,
-                                .reached = true,
-                                .guard_closed = sends_canary && reply.canary == PROBE_NEUTRAL };
+                                .reached = true };
+    reply.fresh = log_in(s, &reply.view);
+    reply.canary = reply.read = has_session ? PROBE_OK : reply.fresh;
+    reply.session = reply.read == PROBE_OK ? s->process.life + 1 : 0;
+    if (reply.read == PROBE_OK && reply.request.canary && !reply.put_off)
+        reply.canary = write_canary(s, &reply);
     if (reply.view.receiver_streaming) {
         text_set(reply.view.sender_host, sizeof reply.view.sender_host, "host-%u", s->upstream);
         reply.view.sender_port = s->service->servers[s->upstream].port;
@@ -228,7 +251,8 @@ static void look_begin(struct watch *watch, const struct service *svc)
                               .number = watch->next_number++,
                               .canary = svc->primary == watch->sight.site,
                               .wall_ms = simnode_wall_ms(n),
-                              .epoch = svc->lease.epoch };
+                              .epoch = svc->lease.epoch,
+                              .session = watch->session };
     struct look_timeout *timeout = raft_malloc(sizeof(*timeout));
 
     follow_primary(n, watch->service, svc->primary);

@@ -134,6 +134,8 @@ static void expect_direct_streams(struct world_service *ws)
         if (second == REPAIR_S)
             sim_fail(w->sim, "server %u of service %u still follows site %d%s; status says: %s", s->site, ws->number,
                      (int)s->upstream, s->lacks_slot ? " without its slot" : "", best_status(ws).summary);
+        if (w->options.no_rejoin)
+            people_rebuild(ws);
         run_a_second(w);
     }
 }

@@ -46,6 +46,8 @@ struct world_options {
     bool removals;             /* people remove the last service and add it again; then no node is lost for good */
     bool guests;               /* no accept_vm_pause: a synchronous primary may freeze with its clock for many leases */
     bool fence_leaves_running; /* a switchover only closes the old primary, as at a node without `rejoin:` */
+    bool no_rejoin;            /* no node has `rejoin:`; people make each server follow */
+    bool starts_slowly;        /* a server refuses logins for a moment after its start */
     bool one_system;           /* all services have the same system identifier, as servers from one image do */
     bool archives;             /* primaries archive their WAL, and a standby that does not stream reads it from there */
     bool tells_position;       /* a primary tells it to a look; else every gap in bytes is met only before PROMOTE */

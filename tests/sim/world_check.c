@@ -176,12 +176,14 @@ int64_t world_loss_allowed_us(const struct world_service *ws)
 }
 
 /* Nobody counts between the crash of a standby's node and the entry that tells of it. Without a leader that entry may be long in coming, but then the
- * primary lacks the node's promise, and stops within one ttl. */
+ * primary lacks the node's promise, and stops within one ttl. The node also forgets for how long the stream had been silent. */
 static int64_t uncounted_us(const struct world_service *ws, const struct server *to, const struct server *from)
 {
-    int64_t written_us = lacks_us(ws, to, from, ws->world->nodes[to->site]->unnoticed);
-    int64_t ttl_us = (int64_t)ws->ttl_ms * SIM_US_PER_MS;
+    struct span span = ws->world->nodes[to->site]->unnoticed;
+    int64_t written_us, ttl_us = (int64_t)ws->ttl_ms * SIM_US_PER_MS;
 
+    span.from_us -= ws->world->options.silence_us;
+    written_us = lacks_us(ws, to, from, span);
     return written_us < ttl_us ? written_us : ttl_us;
 }
 
