@@ -23,6 +23,7 @@ enum impairment {
     IMPAIR_DISK,
     IMPAIR_REPLAY,
     IMPAIR_FIREWALL,
+    IMPAIR_LOCAL_LOGIN,
     IMPAIR_LOGIN, /* from here on no lasting flaws: coordd's own probes warn of these, or get over them */
     IMPAIR_PACE,
     IMPAIR_READ_ONLY,

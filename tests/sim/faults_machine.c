@@ -274,6 +274,7 @@ void faults_impair(struct server *s, enum impairment kind)
                              [IMPAIR_FIREWALL] = { &s->firewalled, "it is reached by no other host" },
                              [IMPAIR_LOGIN] = { &s->refuses_probes, "it refuses the probes' login" },
                              [IMPAIR_PACE] = { &s->logins_wait, "the nodes have no time to log in" },
+                             [IMPAIR_LOCAL_LOGIN] = { &s->refuses_steps, "it refuses the login of the node beside it" },
                              [IMPAIR_READ_ONLY] = { &s->read_only, "it is set read-only" },
                              [IMPAIR_FULL] = { &s->is_full, "it has no connection left" },
                              [IMPAIR_NEW_LOGINS] = { &s->logins_hang, "new logins hang" } };
@@ -287,7 +288,7 @@ void faults_impair(struct server *s, enum impairment kind)
 void faults_mend_server(struct server *s)
 {
     s->disk_hangs = s->replay_stalls = s->refuses_probes = s->logins_wait = s->firewalled = false;
-    s->read_only = s->is_full = s->logins_hang = false;
+    s->refuses_steps = s->read_only = s->is_full = s->logins_hang = false;
 }
 
 void faults_restore(struct world *w)

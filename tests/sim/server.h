@@ -66,6 +66,7 @@ struct server {
     bool logins_wait;       /* the nodes have no time to log in here (probe/login_pace) */
     bool firewalled;        /* serves its own host only; the node beside it is still reached */
     bool refuses_probes;    /* their login; the clients get in */
+    bool refuses_steps;     /* the login of the node beside it; its guard needs none */
     bool is_full;           /* max_connections: only the sessions that are open go on */
     bool logins_hang;       /* likewise, but a new one gets no answer */
     bool read_only;         /* default_transaction_read_only */

@@ -66,6 +66,7 @@ static void answer_status(struct server *s, struct simnode *n, const struct guar
                                          .end_lsn = s->replaying ? 1 : s->wal.lsn,
                                          .partner = guard_partner_look(s),
                                          .obstacle = OBSTACLE_NONE,
+                                         .login = s->refuses_steps ? OBSTACLE_LOGIN : OBSTACLE_NONE,
                                          .closed_epoch = s->guard.closed_epoch };
     if (n->process.life == q->node_life)
         (void)net_send(&n->world->net, s->host, n->host, &n->process, on_reply, n, &reply, sizeof(reply));

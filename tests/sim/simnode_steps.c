@@ -305,6 +305,12 @@ static void try_again(struct server *s, const struct effect *e)
     sim_after(s->world->sim, TRY_EVERY_US, &s->process, on_try, sim_free, wait);
 }
 
+static bool needs_login(enum step step)
+{
+    return step == STEP_SEVER || step == STEP_RECEIVE || step == STEP_RECONNECT || step == STEP_PREPARE ||
+           step == STEP_PROMOTE || step == STEP_CANARY;
+}
+
 static void on_effect(void *receiver, unsigned from, const void *data, size_t size_bytes)
 {
     struct server *s = receiver;
@@ -317,7 +323,7 @@ static void on_effect(void *receiver, unsigned from, const void *data, size_t si
         try_again(s, &e);
         return;
     }
-    if (s->starting && e.step != STEP_FENCE) {
+    if (s->starting && needs_login(e.step)) {
         try_again(s, &e);
         return;
     }
@@ -326,7 +332,9 @@ static void on_effect(void *receiver, unsigned from, const void *data, size_t si
         try_again(s, &e);
         return;
     }
-    if (e.step == STEP_FENCE && strange)
+    if (s->refuses_steps && needs_login(e.step))
+        text_set(e.result.detail, DETAIL_MAX_BYTES, "the login is refused");
+    else if (e.step == STEP_FENCE && strange)
         speak_nonsense(s->world->sim, &e);
     else if (e.step == STEP_RECEIVE && strange)
         receive_too_early(s, &e);
