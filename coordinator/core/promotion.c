@@ -265,9 +265,10 @@ static bool holder_was_away(const struct state *s, const struct service *svc)
 static int64_t lacks_since_ms(const struct service *svc, const struct operation *op, const struct step_run *standby)
 {
     int64_t unreceived_ms = svc->views[standby->site].unreceived_ms;
-    int64_t shown_ms = op->renewed_ms - standby_lag_shown_ms(svc, standby->position.lsn);
+    int64_t shown_ms = standby_lacks_since_ms(svc, standby->position.lsn);
+    int64_t since_ms = shown_ms < op->renewed_ms ? shown_ms : op->renewed_ms;
 
-    return unreceived_ms != 0 && unreceived_ms < shown_ms ? unreceived_ms : shown_ms;
+    return unreceived_ms != 0 && unreceived_ms < since_ms ? unreceived_ms : since_ms;
 }
 
 /* A primary that writes without a lease may go on from the sever to the fence. The two begin together, so a fence that ends at once holds no failover up. */

@@ -112,14 +112,14 @@ bool standby_lacks_old_wal(const struct service *svc, uint64_t received_lsn)
     return received_lsn != 0 && received_lsn < svc->trail.lsns[0];
 }
 
-int64_t standby_lag_shown_ms(const struct service *svc, uint64_t received_lsn)
+int64_t standby_lacks_since_ms(const struct service *svc, uint64_t received_lsn)
 {
     const unsigned newest = TRAIL_COUNT - 1;
 
-    for (unsigned i = 0; received_lsn != 0 && i < newest; i++)
+    for (unsigned i = 0; received_lsn != 0 && i <= newest; i++)
         if (received_lsn < svc->trail.lsns[i])
-            return (int64_t)(newest - i) * (svc->config.max_lag_ms / newest);
-    return 0;
+            return svc->trail.newest_ms - (int64_t)(newest - i) * (svc->config.max_lag_ms / newest);
+    return INT64_MAX;
 }
 
 void standby_follow(struct state *s, service_id service)

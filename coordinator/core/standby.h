@@ -12,8 +12,9 @@ void standby_follow(struct state *s, service_id service);
 /* The primary went on writing for the policy's lag after WAL that this standby still lacks. That needs no probe of the primary, and holds whether or not the
  * standby streams now (record 82). False if `received_lsn` is 0: not known. */
 bool standby_lacks_old_wal(const struct service *svc, uint64_t received_lsn);
-/* Until its last renewal, the primary went on writing for at least this long after WAL that the standby lacks. Exact to a quarter of the policy's lag. */
-int64_t standby_lag_shown_ms(const struct service *svc, uint64_t received_lsn);
+/* The renewals show that the standby has lacked WAL since this time of the log, at the latest. The true time may be earlier by a quarter of the policy's
+ * lag and five renewals. INT64_MAX: they show no such WAL. */
+int64_t standby_lacks_since_ms(const struct service *svc, uint64_t received_lsn);
 /* Call when apply has raised max_lag_seconds: a site that has missed less than that is no longer `behind`. */
 void standby_lag_raised(const struct state *s, struct service *svc);
 /* Call when the log learns that the primary's guard is open or has been, or is back after a time in which the guard was open; before renewed_ms changes. The primary may have written ever since that renewal, perhaps while

@@ -350,9 +350,12 @@ TEST_ON(the_lag_that_the_renewals_show_is_added_to_them, struct core *k)
 {
     core_app(k)->config.max_lag_ms = 100000;
     assert_int_equal(candidate_after(k, false, 60000, 200), B);
-    core_app(k)->trail = (struct trail){ .lsns = { 80, 90, 100, 110, 120 } };
+    core_app(k)->trail = (struct trail){ { 80, 90, 100, 110, 120 }, core_operation(k)->renewed_ms };
     assert_int_equal(candidate(k), B);
     core_app(k)->trail.lsns[2] = 101;
+    assert_int_equal(candidate(k), SITE_NONE);
+    core_app(k)->trail.lsns[2] = 100;
+    core_app(k)->trail.newest_ms -= 20000;
     assert_int_equal(candidate(k), SITE_NONE);
 }
 
