@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "core/first_lease.h"
+#include "core/outage.h"
 #include "core/plan.h"
 #include "core/promotion.h"
 #include "core/rival.h"
@@ -262,8 +263,11 @@ bool api_primary_is_a_standby(const struct state *s, const struct service *svc)
     /* The role and the last renewal may date from before a promotion; and with a wrong address the probes see another server than the guard. */
     bool confirmed = own->canary == CANARY_REFUSED && svc->lease.enforcement.holding.in_recovery;
 
-    return (!lease_live(&svc->lease) || confirmed) && !service_site_lost(s, svc, svc->primary) &&
-           own->role == ROLE_STANDBY && own->obstacle == OBSTACLE_NONE;
+    if (service_site_lost(s, svc, svc->primary) || own->obstacle != OBSTACLE_NONE)
+        return false;
+    if (outage_is_long_unusable(&svc->outage, s->now_ms) && verdict_in_recovery(s, svc))
+        return true; /* whatever the probes saw when they last got in */
+    return (!lease_live(&svc->lease) || confirmed) && own->role == ROLE_STANDBY;
 }
 
 void api_judge_in_recovery(const struct state *s, const struct service *svc, struct api_judgement *out)

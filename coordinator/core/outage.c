@@ -27,12 +27,6 @@ static bool primary_lost(const struct state *s, const struct service *svc)
     return (verdict_accuses_primary(svc) || verdict_undisputed(s, svc)) && !service_misplaced(svc);
 }
 
-/* Its own node tells that with each renewal, so it is known also where no probe gets in. A canary that is written shows that the renewal is out of date. */
-static bool primary_is_in_recovery(const struct state *s, const struct service *svc)
-{
-    return lease_live(&svc->lease) && svc->lease.enforcement.holding.in_recovery && !verdict_writes(s, svc);
-}
-
 /* Clients cannot use the primary, though it may answer every probe. No failover follows from that, so a person must come. The end of the lease counts by itself,
  * since no canary is written to another database. */
 static bool primary_unusable(const struct state *s, const struct service *svc)
@@ -41,22 +35,22 @@ static bool primary_unusable(const struct state *s, const struct service *svc)
         return false;
     return certificate_expiry_is_proof(&svc->lease) || verdict_no_writes(s, svc) || verdict_no_logins(s, svc) ||
            partner_lost_unnoticed(s, svc) || verdict_commits_wait(s, svc) || verdict_fails_unheard(s, svc) ||
-           primary_is_in_recovery(s, svc);
+           verdict_in_recovery(s, svc);
 }
 
-static bool is_long_unusable(const struct outage *outage, int64_t now_ms)
+bool outage_is_long_unusable(const struct outage *outage, int64_t now_ms)
 {
     return outage->unusable_ms != 0 && outage->unusable_ms <= now_ms - UNUSABLE_MS;
 }
 
 bool outage_waits_for_entry(const struct outage *outage, int64_t now_ms)
 {
-    return !outage->lasts && is_long_unusable(outage, now_ms);
+    return !outage->lasts && outage_is_long_unusable(outage, now_ms);
 }
 
 bool outage_is_of_primary(const struct service *svc, int64_t now_ms)
 {
-    return svc->outage.lasts && (svc->outage.site == svc->primary || is_long_unusable(&svc->outage, now_ms));
+    return svc->outage.lasts && (svc->outage.site == svc->primary || outage_is_long_unusable(&svc->outage, now_ms));
 }
 
 static bool points_dns(const struct service *svc, const struct step_run *run)

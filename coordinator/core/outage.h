@@ -50,7 +50,9 @@ extern const char *const outage_words[WORD_COUNT + 1]; /* NULL at the end */
 
 /* After each entry: an outage begins, or ends. */
 void outage_follow(const struct state *s, struct service *svc, uint64_t index);
-/* The primary has been unusable for long enough: the next entry, whatever it says, begins an outage. */
+/* Clients have not been able to use the primary for longer than a restart takes. */
+bool outage_is_long_unusable(const struct outage *outage, int64_t now_ms);
+/* That, and no outage lasts yet: the next entry, whatever it says, begins one. */
 bool outage_waits_for_entry(const struct outage *outage, int64_t now_ms);
 /* An outage lasts, and the present primary has failed or cannot be used. The outage may have begun with the loss of another site. */
 bool outage_is_of_primary(const struct service *svc, int64_t now_ms);

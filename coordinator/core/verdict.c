@@ -141,6 +141,11 @@ bool verdict_no_writes(const struct state *s, const struct service *svc)
     return t.refused > 0 && t.written == 0;
 }
 
+bool verdict_in_recovery(const struct state *s, const struct service *svc)
+{
+    return lease_live(&svc->lease) && svc->lease.enforcement.holding.in_recovery && !verdict_writes(s, svc);
+}
+
 bool verdict_commits_wait(const struct state *s, const struct service *svc)
 {
     struct tally t = count(s, &svc->views[svc->primary], svc->primary);

@@ -24,6 +24,8 @@ bool verdict_fails_unheard(const struct state *s, const struct service *svc);
 bool verdict_commits_wait(const struct state *s, const struct service *svc);
 /* The primary refuses some node's writes, and acknowledges those of none. The service must have a primary. */
 bool verdict_no_writes(const struct state *s, const struct service *svc);
+/* The last renewal says that the primary is in recovery, and no written canary shows that to be out of date. This needs no probe that gets in. */
+bool verdict_in_recovery(const struct state *s, const struct service *svc);
 /* The primary acknowledges the writes of some node that is heard. The service must have a primary. */
 bool verdict_writes(const struct state *s, const struct service *svc);
 /* The service has a primary that is seen up, is not accused, and is not known to refuse writes. Its lease is not looked at. */

@@ -58,8 +58,9 @@ static void runner_begin(void *ctx, struct attempt *a)
         text_set(a->result.detail, sizeof a->result.detail, "%s", obstacle_why(obstacle));
         attempt_end(a);
     } else if (would_lose_too_much(n, a)) {
-        text_set(a->result.detail, sizeof a->result.detail,
-                 "it has missed more than max_lag_seconds of writes; only promote --force=ready accepts that loss");
+        text_set(
+            a->result.detail, sizeof a->result.detail,
+            "it may have missed more than max_lag_seconds of writes; only promote --force=ready accepts that loss");
         attempt_end(a);
     } else {
         n->ports.begin(n->ports.ctx, a);

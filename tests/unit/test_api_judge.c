@@ -408,6 +408,8 @@ TEST_ON(a_primary_that_came_back_as_a_standby_within_its_lease_is_to_be_promoted
     assert_accepted(core_canary(k, NODE_A, ROLE_STANDBY, CANARY_REFUSED), k);
     assert_int_equal(judge_with(k, &seen)->health, API_CRITICAL);
     assert_says(judge_with(k, &seen)->way_out, "SELECT pg_promote() at site-a (its guard opens only under a lease)");
+    assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_UNKNOWN) && core_pass_in_log(k, 7000), k);
+    assert_says(judge(k)->summary, "site-a is still a standby"); /* no probe has got in since the restart */
     core_app(k)->config.mode = MODE_SHADOW;
     assert_says(judge_with(k, &seen)->way_out, "only if it has all the writes");
 }
