@@ -194,6 +194,30 @@ TEST(a_standby_that_no_probe_reads_is_not_taken_to_stream_for_ever)
     }
 }
 
+/* The standby streams all the time. A synchronous primary acknowledges nothing that its partner lacks, so for that one nothing counts. */
+TEST(a_read_that_finds_it_streaming_ends_that_doubt_and_a_partner_is_not_doubted)
+{
+    struct world_options options = world_options_default();
+
+    options.node_count = 5;
+    for (uint64_t seed = 1; seed <= 2 * CASES; seed++) {
+        bool is_partner = seed > CASES;
+        struct world *w;
+
+        options.replication = is_partner ? REPLICATION_SYNC : REPLICATION_ASYNC;
+        w = boot(create_with(seed, &options));
+        world_run(w, 5 * SIM_US_PER_S);
+        service(w)->servers[1].refuses_probes = true;
+        site_kill(w, 2);
+        world_run(w, TOO_LONG_US);
+        if (node_missed_too_much(&w->nodes[1]->node, 0) == is_partner)
+            sim_fail(w->sim, "the standby is %s", is_partner ? "doubted, though it is the partner" : "not doubted");
+        site_start(w, 2);
+        service(w)->servers[1].refuses_probes = false;
+        lose_primary_after(w, 5 * SIM_US_PER_S, true);
+    }
+}
+
 /* The node applies the last renewals only when a leader is back. They are not from that time. */
 TEST(the_wait_of_a_restarted_node_for_a_leader_is_not_missed)
 {
