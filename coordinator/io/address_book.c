@@ -3,40 +3,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/text.h"
-#include "io/disk_file.h"
-#include "io/log.h"
 
 #define LINE_BYTES (ADDRESS_BOOK_NAME_MAX + RESOLVE_ADDRESSES_MAX * ADDRESS_TEXT_MAX + 1)
 
-struct copy { /* being written */
-    uv_work_t work;
-    struct address_book *book;
-    struct error err;
-    char text[];
-};
-
-static void say_failure(struct address_book *book, const struct error *err)
-{
-    if (err->status != STATUS_OK && !book->failing)
-        log_event(LOG_LEVEL_WARNING, "addresses_not_kept", "error=%s fix=%s", err->text,
-                  "look at the disk of data_dir: without this file, a node that starts needs its resolvers");
-    book->failing = err->status != STATUS_OK;
-}
-
 void address_book_open(struct address_book *book, uv_loop_t *loop, const char *path)
 {
-    struct error err = ERROR_NONE;
-    size_t length = 0;
-    char *last;
-
-    book->loop = loop;
-    text_set(book->path, sizeof book->path, "%s", path);
-    if (disk_file_read(path, book->text, sizeof book->text - 1, &length, &err) != STATUS_NOT_FOUND)
-        say_failure(book, &err);
-    last = err.status == STATUS_OK ? strrchr(book->text, '\n') : NULL;
-    *(last != NULL ? last + 1 : book->text) = '\0'; /* from here on, every line has its end */
+    book->file = (struct kept_text){
+        .loop = loop,
+        .text = book->text,
+        .event = "addresses_not_kept",
+        .fix = "look at the disk of data_dir: without this file, a node that starts needs its resolvers"
+    };
+    text_set(book->file.path, sizeof book->file.path, "%s", path);
+    kept_text_load(&book->file, sizeof book->text);
 }
 
 /* Where the name's line begins; at the NUL if it has none. */
@@ -69,46 +49,6 @@ bool address_book_get(const struct address_book *book, const char *name, struct 
 
 /* --- writing --- */
 
-static void save(struct address_book *book);
-
-static void write_copy(uv_work_t *work)
-{
-    struct copy *c = work->data;
-
-    (void)disk_file_write(c->book->path, c->text, strlen(c->text), &c->err); /* nobody changes the path */
-}
-
-static void on_written(uv_work_t *work, int status)
-{
-    struct copy *c = work->data;
-    struct address_book *book = c->book;
-
-    ASSERT(status == 0); /* nobody cancels it */
-    book->writing = false;
-    say_failure(book, &c->err);
-    free(c);
-    if (book->failing)
-        book->unsaved = true; /* the next answer tries again */
-    else
-        save(book);
-}
-
-static void save(struct address_book *book)
-{
-    struct copy *c;
-
-    if (book->writing || !book->unsaved)
-        return;
-    c = calloc(1, sizeof *c + strlen(book->text) + 1);
-    ASSERT(c != NULL);
-    c->work.data = c;
-    c->book = book;
-    memcpy(c->text, book->text, strlen(book->text));
-    book->unsaved = false;
-    book->writing = true;
-    ASSERT(uv_queue_work(book->loop, &c->work, write_copy, on_written) == 0);
-}
-
 static void remove_line(char *line)
 {
     const char *next = *line != '\0' ? strchr(line, '\n') + 1 : line;
@@ -128,6 +68,7 @@ static void put(struct address_book *book, const char *name, const struct resolv
     char leader[ADDRESS_TEXT_MAX], rest[LINE_BYTES] = "";
     char addresses[RESOLVE_ADDRESSES_MAX][ADDRESS_TEXT_MAX], line[LINE_BYTES];
     char *old = book->text + line_of(book, name);
+    bool changed;
 
     if (strpbrk(name, " \n") != NULL)
         return; /* DNS allows such a name; no host has one */
@@ -141,14 +82,14 @@ static void put(struct address_book *book, const char *name, const struct resolv
     for (size_t i = 0; i < result->address_count; i++)
         text_add(text_equal(addresses[i], leader) ? line : rest, LINE_BYTES, " %s", addresses[i]);
     text_add(line, sizeof line, "%s\n", rest);
-    if (strncmp(old, line, strlen(line)) != 0) {
+    changed = strncmp(old, line, strlen(line)) != 0;
+    if (changed) {
         remove_line(old);
         while (strlen(book->text) + strlen(line) >= sizeof book->text)
             remove_line(book->text);
         text_add(book->text, sizeof book->text, "%s", line);
-        book->unsaved = true;
     }
-    save(book);
+    kept_text_save(&book->file, changed);
 }
 
 void address_book_put(struct address_book *book, const char *name, const struct resolve_result *result)

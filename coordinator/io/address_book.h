@@ -3,8 +3,7 @@
 #ifndef COORD_IO_ADDRESS_BOOK_H
 #define COORD_IO_ADDRESS_BOOK_H
 
-#include <limits.h>
-
+#include "io/kept_text.h"
 #include "io/resolve.h"
 
 #define ADDRESS_BOOK_BYTES (256 * 1024) /* about 4,000 names; when full, the name that changed longest ago is dropped */
@@ -12,15 +11,11 @@
 #define ADDRESS_BOOK_NAME_MAX (HOST_TEXT_MAX + 6) /* "db.example.org:5432": each port may answer at another address */
 
 struct address_book {
-    uv_loop_t *loop; /* borrowed */
-    char path[PATH_MAX];
-    bool unsaved;
-    bool writing;                  /* in the thread pool: the loop lives until it is done, and so must the book */
-    bool failing;                  /* the last write failed, and that was logged */
+    struct kept_text file;
     char text[ADDRESS_BOOK_BYTES]; /* a line for each name: "NAME ADDRESS ADDRESS" */
 };
 
-/* `book` is all zero before. A file that cannot be read is logged, and counts as empty. Blocks: call it only at the start. */
+/* A file that cannot be read is logged, and counts as empty. Blocks: call it only at the start. */
 void address_book_open(struct address_book *book, uv_loop_t *loop, const char *path);
 /* Writes the file, later, if the name has other addresses than before. Their order does not count: the first address stays the first. */
 void address_book_put(struct address_book *book, const char *name, const struct resolve_result *result);

@@ -76,7 +76,7 @@ TEST(another_order_of_the_same_addresses_writes_nothing)
     put("db.test", "192.0.2.1", "192.0.2.2");
     restart();
     put("db.test", "192.0.2.2", "192.0.2.1");
-    assert_false(book.writing);
+    assert_false(book.file.writing);
 }
 
 TEST(the_address_that_has_worked_stays_the_first)
@@ -107,11 +107,11 @@ TEST(what_is_damaged_is_passed_over)
 
 TEST(a_write_that_failed_is_tried_again_with_the_next_answer)
 {
-    text_set(book.path, sizeof book.path, "/nowhere/addresses");
+    text_set(book.file.path, sizeof book.file.path, "/nowhere/addresses");
     put("db.test", "192.0.2.1", NULL);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
-    assert_true(book.failing);
-    text_set(book.path, sizeof book.path, "%s", path);
+    assert_true(book.file.failing);
+    text_set(book.file.path, sizeof book.file.path, "%s", path);
     put("db.test", "192.0.2.1", NULL);
     restart();
     assert_string_equal(get("db.test"), "192.0.2.1;");
