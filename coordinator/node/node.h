@@ -6,6 +6,7 @@
  *   node_submit.c   commands on their way into the log
  *   node_lead.c     what a leader does: proposals, the first entry, the member list, handing over
  *   node_watch.c    what this node sees, and how the others learn of it
+ *   node_missed.c   what its standby has missed, where the log cannot know it
  *   node_lease.c    the lease that it holds
  *   node_promise.c  what nodes promise each other when no leader is known
  *   node_glass.c    what it knows of broken glass, and the log does not

@@ -30,9 +30,12 @@ void node_drive(struct node *n); /* proposes what core/leader wants now */
 void node_lead_tick(struct node *n);
 
 /* node_watch.c */
+void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t length);
+
+/* node_missed.c */
+void node_missed_count(struct node *n, service_id service, const struct node_look *own); /* `own`: of this site */
 /* By this node's own count, which may have begun before the log's, its standby has missed more than max_lag_seconds of writes. */
 bool node_missed_too_much(const struct node *n, service_id service);
-void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t length);
 
 /* node_lease.c */
 void node_lease_init(struct node *n);

@@ -6,8 +6,6 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "core/standby.h"
-#include "core/verdict.h"
 #include "io/log.h"
 
 #define BEAT_VERSION 1
@@ -67,83 +65,6 @@ static void submit_opinion(struct node *n, service_id service, site_id site, con
     node_submit_unheeded(n, &c, REPORT_DEADLINE_MS, &n->services[service].reporting[site]);
 }
 
-bool node_missed_too_much(const struct node *n, service_id service)
-{
-    const struct node_service *seen = &n->services[service];
-
-    return seen->missed_us + seen->blind_us > (int64_t)n->state->services[service].config.max_lag_ms * 1000;
-}
-
-/* A primary that hangs renews its lease too. But if another node hands the renewals on, or no probe gets in, nobody may be able to tell. */
-static bool renewals_mean_writes(const struct state *s, const struct service *svc)
-{
-    return standby_primary_writes(s, svc) || verdict_renews_unheard(s, svc) || standby_primary_is_unseen(s, svc);
-}
-
-/* A node that starts applies old renewals until it acts. They must not look like writes during a silence that began before. */
-static int64_t unnoticed_while_acting_us(const struct node *n, const struct node_look *own)
-{
-    int64_t acting_us = node_now_us(n) - n->acts_since_us;
-
-    return own->unnoticed_us < acting_us ? own->unnoticed_us : acting_us;
-}
-
-/* What a partner has not received was acknowledged to nobody. */
-static bool is_partner(const struct node *n, const struct service *svc)
-{
-    return svc->partner.in_sync && svc->partner.site == node_site(n);
-}
-
-static bool writes_unleased(const struct node *n, const struct service *svc)
-{
-    return node_acts(n) && service_may_write_unleased(svc) && standby_primary_writes(n->state, svc);
-}
-
-static bool has_promised(const struct node *n, service_id service)
-{
-    return node_now_us(n) < n->promises.given[service].until_us;
-}
-
-/* A standby that no probe reads is taken to stream on, because the renewals show its lag (record 82). They do not while there is no leader, or while they are
- * handed on. So that time counts as missed, until a read finds the standby streaming. */
-static void count_blind(struct node *n, service_id service, const struct node_look *own)
-{
-    struct node_service *seen = &n->services[service];
-    const struct service *svc = &n->state->services[service];
-    bool writes_untold = node_knows_leader(n) ? lease_live(&svc->lease) && verdict_renews_unheard(n->state, svc)
-                                              : has_promised(n, service) || writes_unleased(n, svc);
-
-    if (own->opinion.streaming && (own->read || is_partner(n, svc)))
-        seen->blind_us = 0;
-    else if (own->opinion.streaming && writes_untold && seen->counted_us != 0)
-        seen->blind_us += node_now_us(n) - seen->counted_us;
-    seen->counted_us = node_now_us(n);
-}
-
-/* core/standby counts what this site's standby misses, but only from this node's report on. That report is late if the stream has ended silently, or if there was
- * no leader while the primary wrote: on promises, which node_promise.c counts, or without a lease. In those cases this node counts, until the standby streams again. */
-static void count_missed(struct node *n, service_id service, const struct node_look *own)
-{
-    struct node_service *seen = &n->services[service];
-    const struct service *svc = &n->state->services[service];
-    int64_t written_us = seen->seen_us - (svc->renewed_ms - svc->written_ms) * 1000;
-    int64_t unnoticed_us = is_partner(n, svc) ? 0 : unnoticed_while_acting_us(n, own);
-
-    if (own->opinion.streaming) {
-        seen->unreceived_us = seen->missed_us = 0;
-        return;
-    }
-    if (seen->unreceived_us == 0) {
-        seen->unreceived_us = node_now_us(n) - unnoticed_us;
-        seen->missed_us = unnoticed_us > 0 || has_promised(n, service) ? 1 : 0;
-    }
-    if (writes_unleased(n, svc) && (seen->missed_us > 0 || !node_knows_leader(n)))
-        seen->missed_us = node_now_us(n) - seen->unreceived_us;
-    else if (seen->missed_us > 0 && written_us - seen->unreceived_us > seen->missed_us &&
-             renewals_mean_writes(n->state, svc))
-        seen->missed_us = written_us - seen->unreceived_us;
-}
-
 /* `unread`: the probes of the site's address fail. */
 static enum obstacle own_obstacle(struct node *n, service_id service, site_id site, bool unread)
 {
@@ -189,8 +110,7 @@ void node_look_changed(struct node *n, service_id service, site_id site)
             now.opinion.ready = now.opinion.streaming = false;
             now.opinion.later_timeline = n->holder.services[service].timeline;
         }
-        count_blind(n, service, &now);
-        count_missed(n, service, &now);
+        node_missed_count(n, service, &now);
         if (node_missed_too_much(n, service))
             now.opinion.ready = false;
     }

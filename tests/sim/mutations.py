@@ -259,13 +259,13 @@ BY_MISSED = {
         ('coordinator/core/sight.c', '|| s->received_lsn == 0)\n        return 0;', '|| !s->has_risen)\n        return 0;')),
     'catching_up_counts_as_writes': Mutant(
         'a restarted node takes the old renewals that it applies for writes that its standby has missed',
-        ('coordinator/node/node_watch.c', 'node_now_us(n) - n->acts_since_us;', 'node_now_us(n) + 0 * n->acts_since_us;')),
+        ('coordinator/node/node_missed.c', 'node_now_us(n) - n->acts_since_us;', 'node_now_us(n) + 0 * n->acts_since_us;')),
     'silence_not_counted': Mutant(
         'the time until a silent stream is noticed does not count as missed',
-        ('coordinator/node/node_watch.c', 'node_now_us(n) - unnoticed_us;', 'node_now_us(n);')),
+        ('coordinator/node/node_missed.c', 'node_now_us(n) - unnoticed_us;', 'node_now_us(n);')),
     'new_leader_counts_the_lag_anew': Mutant(
         'what a standby has missed before the log began to count is not added to what it misses afterwards',
-        ('coordinator/node/node_watch.c', 'seen->missed_us = written_us - seen->unreceived_us;', ';')),
+        ('coordinator/node/node_missed.c', 'seen->missed_us = written_us - seen->unreceived_us;', ';')),
     'old_wal_ends_the_lag': Mutant(
         'a standby that has missed too much is ready again as soon as any WAL arrives',
         ('coordinator/core/opinion.c', ' && !read->lacks_old_wal', '')),
@@ -274,16 +274,16 @@ BY_MISSED = {
         ('coordinator/node/node_promise.c', 'seen->missed_us = now_us - seen->unreceived_us;', ';')),
     'pause_without_a_leader_not_counted': Mutant(
         'a standby stays ready whatever it misses in a pause while there is no leader',
-        ('coordinator/node/node_watch.c', 'if (writes_unleased(n, svc) &&', 'if (false &&')),
+        ('coordinator/node/node_missed.c', 'if (writes_unleased(n, svc) &&', 'if (false &&')),
     'unread_standby_streams_on_promises': Mutant(
         'a standby that no probe reads stays ready for as long as the primary serves on promises',
-        ('coordinator/node/node_watch.c', ': has_promised(n, service) || writes_unleased', ': writes_unleased')),
+        ('coordinator/node/node_missed.c', ': has_promised(n, service) || writes_unleased', ': writes_unleased')),
     'unread_standby_streams_in_a_pause': Mutant(
         'the same in a pause without a leader',
-        ('coordinator/node/node_watch.c', ' || writes_unleased(n, svc);', ';')),
+        ('coordinator/node/node_missed.c', ' || writes_unleased(n, svc);', ';')),
     'unread_standby_streams_while_handed_on': Mutant(
         'the same while the renewals are handed on',
-        ('coordinator/node/node_watch.c', '? lease_live(&svc->lease) && verdict', '? false && verdict')),
+        ('coordinator/node/node_missed.c', '? lease_live(&svc->lease) && verdict', '? false && verdict')),
     'missed_time_not_checked': Mutant(
         'a standby that received nothing while the primary wrote is a target',
         ('coordinator/core/standby.c', 'writes && !view->behind &&', 'false &&')),
