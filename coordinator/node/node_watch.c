@@ -91,8 +91,6 @@ void node_look_changed(struct node *n, service_id service, site_id site)
         return;
     node_glass_tell(n);
     node_glass_note(n, service, site, &now.opinion);
-    if (n->services[service].reporting[site])
-        return;
     if (!now.measured && !node_acts(n))
         return; /* it would repeat what an old snapshot says */
     if (!now.measured)
@@ -114,6 +112,8 @@ void node_look_changed(struct node *n, service_id service, site_id site)
         if (node_missed_too_much(n, service))
             now.opinion.ready = false;
     }
+    if (n->services[service].reporting[site])
+        return;
     /* The last obstacle stands until the guard is asked again. NO_SOCKET does not: it would keep this node from being the executor, and only that one asks. */
     if (now.opinion.obstacle == OBSTACLE_UNKNOWN && view->opinions[slot].obstacle != OBSTACLE_NO_SOCKET)
         now.opinion.obstacle = view->opinions[slot].obstacle;
