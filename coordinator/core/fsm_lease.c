@@ -41,6 +41,13 @@ static bool changes_directory(const struct enforcement *last, const struct enfor
     return last->instance != 0 && next->instance != last->instance && next->directory != last->directory;
 }
 
+/* A primary that hangs still renews, and a restart or a replay also moves the position. A report that is handed on repeats the last one, and says nothing. */
+static bool may_have_committed(const struct enforcement *last, const struct enforcement *report)
+{
+    return report->instance == last->instance && !last->holding.in_recovery &&
+           (report->holding.lsn != last->holding.lsn || report->known_index == last->known_index);
+}
+
 /* Moves the mark to what this server holds. A server in recovery may still reach the old mark, so it raises no alarm. `last` is the report before. */
 static void follow_server(struct state *s, service_id service, const struct enforcement *last,
                           const struct enforcement *report)
@@ -59,8 +66,7 @@ static void follow_server(struct state *s, service_id service, const struct enfo
     if ((accepted == OBSTACLE_LACKS || mark_branched(&svc->mark, report->holding.timeline)) &&
         !report->holding.in_recovery)
         standby_primary_restored(s, svc);
-    /* A primary that hangs still renews. A report that is handed on repeats the last one, and says nothing. */
-    if (report->holding.lsn != last->holding.lsn || report->known_index == last->known_index)
+    if (may_have_committed(last, report))
         svc->written_ms = s->now_ms;
     mark_follow(&svc->mark, &report->holding, report->instance);
     svc->views[svc->lease.site].led_in = report->directory;

@@ -14,7 +14,7 @@ struct holding {
     uint64_t system; /* its system identifier; 0: not known */
     uint32_t timeline;
     bool in_recovery;
-    uint64_t lsn; /* replayed up to here; once it has let commits pass, the newest end that is flushed */
+    uint64_t lsn; /* replayed up to here; out of recovery it is flushed, and moves only after commits */
 };
 
 struct mark {

@@ -25,17 +25,6 @@ bool standby_primary_writes(const struct state *s, const struct service *svc)
     return false;
 }
 
-bool standby_primary_is_unseen(const struct state *s, const struct service *svc)
-{
-    if (!lease_live(&svc->lease) || svc->lease.enforcement.holding.in_recovery)
-        return false;
-    for (unsigned i = 0; i < NODES_MAX; i++)
-        if (s->members[i].id != 0 && s->members[i].heard &&
-            svc->views[svc->primary].opinions[i].word != OPINION_UNKNOWN)
-            return false;
-    return true;
-}
-
 /* Has the primary written for longer than the policy's lag since the site last received? */
 static bool missed_too_much(const struct state *s, const struct service *svc, const struct site_view *view)
 {
@@ -44,13 +33,6 @@ static bool missed_too_much(const struct state *s, const struct service *svc, co
     int64_t written_ms = service_may_write_unleased(svc) ? s->now_ms : svc->written_ms;
 
     return written_ms - view->unreceived_ms > (int64_t)svc->config.max_lag_ms;
-}
-
-/* Only the renewals show that the primary writes: no probe gets in, or another node hands them on and perhaps no node that is heard reaches it. */
-static bool renews_unseen(const struct state *s, const struct service *svc)
-{
-    return lease_live(&svc->lease) && svc->renewed_ms == s->now_ms &&
-           (!state_heard(s, svc->lease.holder) || standby_primary_is_unseen(s, svc));
 }
 
 void standby_lag_raised(const struct state *s, struct service *svc)
@@ -89,16 +71,15 @@ bool standby_restore_is_recent(const struct service *svc)
     return svc->restored_ms != 0 && svc->renewed_ms - svc->restored_ms <= (int64_t)svc->config.max_lag_ms;
 }
 
-/* The trail advances by one position at a time, and only with new WAL. So a time in which the primary was down counts as one step, however long it was.
- * A server that serves nobody still writes WAL, as for vacuum: `writes` is false then. */
-static void extend_trail(struct service *svc, bool writes, int64_t now_ms)
+/* The trail advances by one position at a time, and only with new WAL. So a time in which the primary was down counts as one step, however long it was. */
+static void extend_trail(struct service *svc, int64_t now_ms)
 {
     struct trail *t = &svc->trail;
     const unsigned newest = TRAIL_COUNT - 1;
 
     if (svc->mark.lsn < t->lsns[newest]) /* a promotion or a restore has given WAL up */
         *t = (struct trail){ 0 };
-    if (!writes || svc->mark.lsn == t->lsns[newest] || svc->written_ms != now_ms ||
+    if (svc->mark.lsn == t->lsns[newest] || svc->written_ms != now_ms ||
         now_ms - t->newest_ms < (int64_t)(svc->config.max_lag_ms / newest))
         return;
     for (unsigned i = 0; i < newest; i++)
@@ -125,9 +106,9 @@ int64_t standby_lacks_since_ms(const struct service *svc, uint64_t received_lsn)
 void standby_follow(struct state *s, service_id service)
 {
     struct service *svc = &s->services[service];
-    bool writes = standby_primary_writes(s, svc) || renews_unseen(s, svc);
+    bool writes = svc->written_ms == s->now_ms || standby_primary_writes(s, svc);
 
-    extend_trail(svc, writes, s->now_ms);
+    extend_trail(svc, s->now_ms);
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
         struct site_view *view = &svc->views[site];

@@ -31,8 +31,6 @@ bool standby_ready(const struct service *svc, site_id site, int slot);
 
 /* Some node that is heard sees a primary that may acknowledge writes. */
 bool standby_primary_writes(const struct state *s, const struct service *svc);
-/* The primary has its lease, and no node that is heard can judge it, as when it refuses coord's login. It may well serve its clients. */
-bool standby_primary_is_unseen(const struct state *s, const struct service *svc);
 /* The site's own node is heard, and reports that its server streams. */
 bool standby_receives(const struct state *s, const struct service *svc, site_id site);
 /* Its node has found it on a timeline that the primary never had. It may lack any number of writes, whatever it has confirmed. `site` may be SITE_NONE. */

@@ -11,12 +11,6 @@ bool node_missed_too_much(const struct node *n, service_id service)
     return seen->missed_us + seen->blind_us > (int64_t)n->state->services[service].config.max_lag_ms * 1000;
 }
 
-/* A primary that hangs renews its lease too. But if another node hands the renewals on, or no probe gets in, nobody may be able to tell. */
-static bool renewals_mean_writes(const struct state *s, const struct service *svc)
-{
-    return standby_primary_writes(s, svc) || verdict_renews_unheard(s, svc) || standby_primary_is_unseen(s, svc);
-}
-
 /* A node that starts applies old renewals until it acts. They must not look like writes during a silence that began before. */
 static int64_t unnoticed_while_acting_us(const struct node *n, const struct node_look *own)
 {
@@ -76,8 +70,7 @@ static void count_missed(struct node *n, service_id service, const struct node_l
     }
     if (writes_unleased(n, svc) && (seen->missed_us > 0 || !node_knows_leader(n)))
         seen->missed_us = node_now_us(n) - seen->unreceived_us;
-    else if (seen->missed_us > 0 && written_us - seen->unreceived_us > seen->missed_us &&
-             renewals_mean_writes(n->state, svc))
+    else if (seen->missed_us > 0 && written_us - seen->unreceived_us > seen->missed_us)
         seen->missed_us = written_us - seen->unreceived_us;
 }
 

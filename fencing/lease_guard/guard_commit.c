@@ -5,7 +5,7 @@
  * So the connection's socket is shut down at once, which makes every later byte fail, and the backend ends itself at its next regular
  * check for interrupts. The client sees a broken connection: the result is unknown, which is the truth.
  *
- * An open server pays a few atomic reads and one reading of the clock per check. The deadline is read first, the clock second: whoever
+ * An open server pays a few atomic reads and one reading of the clock per check, and one atomic addition per commit. The deadline is read first, the clock second: whoever
  * passes did so at the moment of the first read, when the guard was open. */
 #include "guard_commit.h"
 
@@ -210,6 +210,7 @@ static void crash_if_a_publisher_would_be_told(void)
 /* `lsn`: where the commit record ends. 0: the commit rests on what others have written, or its end is not known. */
 static void check_after(XLogRecPtr lsn)
 {
+    pg_atomic_fetch_add_u64(&guard->commits, 1);
     if (guard_partner_required() && !needs_no_partner &&
         !guard_partner_await(lsn != 0 ? lsn : guard_holding_inserted())) {
         crash_if_a_publisher_would_be_told();

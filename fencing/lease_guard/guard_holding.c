@@ -41,15 +41,19 @@ XLogRecPtr guard_holding_inserted(void)
 }
 
 /* The flushed WAL may end inside a record, which a crash would cut off. So a record's end is noted first, and reported only once the flush has passed
- * it. */
+ * it. It is noted only after a commit: the coordinators take a position that moves for acknowledged writes, and vacuum makes none. */
 static XLogRecPtr newest_end(void)
 {
     static XLogRecPtr noted = InvalidXLogRecPtr, flushed = InvalidXLogRecPtr;
+    static uint64 noted_commits = 0;
+    uint64 commits = pg_atomic_read_u64(&guard->commits);
 
-    if (noted <= GetFlushRecPtr(NULL)) {
-        flushed = noted;
-        noted = guard_holding_inserted();
-    }
+    if (noted > GetFlushRecPtr(NULL))
+        return flushed;
+    flushed = noted;
+    if (commits != noted_commits)
+        noted = guard_holding_inserted(); /* its spinlock keeps this read after that of the count */
+    noted_commits = commits;
     return flushed;
 }
 

@@ -15,7 +15,7 @@ struct guard_holding {
     TimeLineID timeline;
     /* The end of a record; 0: not known yet. Until a commit may have passed in this instance, it is the end of what the server has replayed, or has
      * found after a clean shutdown, so that vacuum does not move it. Nor does a restart (guard_held.h).
-     * From then on it is the newest end that is known to be flushed. */
+     * From then on it is an end that is known to be flushed, and moves only after commits. */
     XLogRecPtr lsn;
     /* The end of what this instance has replayed. It stays when recovery ends; zeros: there was none. */
     TimeLineID replayed_timeline;

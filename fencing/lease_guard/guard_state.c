@@ -27,6 +27,7 @@ void guard_state_init(struct guard_shared *shared, const struct guard_start *sta
     shared->rules = guard_rules_start(instance, start->break_glass, start->clone, start->drill);
     pg_atomic_init_u64(&shared->gate_us, guard_rules_gate_us(&shared->rules));
     pg_atomic_init_u32(&shared->partner_required, 0);
+    pg_atomic_init_u64(&shared->commits, 0);
     pg_atomic_init_u64(&shared->refused_before, 0);
     pg_atomic_init_u64(&shared->refused_after, 0);
     shared->lock = &(GetNamedLWLockTranche("lease_guard"))->lock;

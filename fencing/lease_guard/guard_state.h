@@ -20,6 +20,7 @@ struct guard_shared {
     pg_atomic_uint32 partner_required;     /* always partner.required */
     char padding[PG_CACHE_LINE_SIZE - 12]; /* keeps busy fields off the cache line that every commit reads */
 
+    pg_atomic_uint64 commits;        /* of writes for somebody, counted once their record is in the WAL */
     pg_atomic_uint64 refused_before; /* with an error, before anything was written */
     pg_atomic_uint64 refused_after;  /* after the flush: the connection was ended without an answer */
 

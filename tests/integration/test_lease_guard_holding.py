@@ -101,6 +101,21 @@ class HoldingTest(unittest.TestCase):
         with self.assertRaisesRegex(psycopg2.OperationalError, "so nobody may follow it"):
             psycopg2.connect(server.dsn(replication="true"))
 
+    def test_under_a_lease_only_commits_move_its_end(self):
+        """The coordinators take a position that moves for writes that a standby must not miss."""
+        server = self.server()
+        before = self.holds(server)
+        server.must_open()
+        for table in ("t1", "t2"):
+            for _ in range(3):
+                server.sql("VACUUM FREEZE")
+                server.sql("CHECKPOINT")
+                self.assertEqual(self.holds(server), before)
+            begun = lsn(server.sql("SELECT pg_current_wal_insert_lsn()")[0][0])
+            server.sql(f"CREATE TABLE {table} AS SELECT generate_series(1, 1000)")
+            wait_until(lambda begun=begun: self.holds(server) > begun, "the end moves with the commit")
+            before = self.holds(server)
+
     def test_a_restored_server_archives_its_timeline_only_under_a_lease(self):
         server = self.server(settings={"archive_mode": "on", "archive_command": "'test ! -e lease_guard.held'", "restore_command": "false"})
         server.must_open()

@@ -55,13 +55,27 @@ TEST_ON(what_it_misses_of_a_primary_that_is_still_in_recovery_is_nothing, struct
     for (unsigned i = 0; i < NODES_MAX; i++)
         k->state.services[APP].views[A].opinions[i].role = ROLE_STANDBY;
     k->holding.in_recovery = true;
-    assert_accepted(b_says(k, false), k);
+    assert_accepted(core_renew(k, true) && b_says(k, false), k);
     pass_lag(k);
     assert_accepted(core_renew(k, true), k);
+    k->holding.in_recovery = false;
+    k->holding.lsn++;
+    assert_accepted(core_renew(k, true), k);
     assert_false(no(k));
-    k->holding.in_recovery = false; /* the opinions may be old */
+    k->holding.lsn++;
     assert_accepted(core_renew(k, true), k);
     assert_true(no(k));
+}
+
+/* It may crash again before its first commit, and the failover must then go ahead. */
+TEST_ON(nor_is_the_wal_that_a_restart_of_the_primary_finds, struct core *k)
+{
+    const struct lease *lease = &core_app(k)->lease;
+
+    assert_accepted(core_renew(k, true) && b_says(k, false), k);
+    pass_lag(k);
+    assert_accepted(core_renew_as(k, lease->holder, lease->epoch, INSTANCE + 1, lease->ttl_ms), k);
+    assert_false(no(k));
 }
 
 TEST_ON(a_raised_limit_counts_for_what_it_has_missed_already, struct core *k)
@@ -347,14 +361,16 @@ TEST_ON(nor_is_it_promoted_on_the_old_word_of_its_node, struct core *k)
     assert_accepted(core_promote(k, B), k);
 }
 
-TEST_ON(the_wal_of_a_primary_that_serves_nobody_is_not_missed, struct core *k)
+/* As when new logins hang, and the clients keep their sessions. */
+TEST_ON(commits_are_missed_although_every_probe_fails, struct core *k)
 {
     uint64_t had = k->holding.lsn;
 
     for (unsigned i = 0; i < NODES_MAX; i++)
         core_app(k)->views[A].opinions[i].word = OPINION_FAILED;
+    assert_accepted(b_says(k, false), k);
     write_for(k, 20);
-    assert_true(looks_ready_with(k, had));
+    assert_true(core_app(k)->views[B].behind && standby_lacks_old_wal(core_app(k), had));
 }
 
 TEST_ON(nor_does_wal_grow_old_while_nothing_is_written, struct core *k)
@@ -479,23 +495,6 @@ TEST_ON(renewals_that_are_handed_on_show_that_the_primary_writes, struct core *k
     assert_false(no(k)); /* the site may be dead */
     assert_accepted(core_renew(k, false), k);
     assert_true(no(k));
-}
-
-/* Its certificate has expired, for the probes as for the standby. Its clients do not verify it. */
-TEST_ON(so_do_those_of_a_primary_that_no_probe_can_judge, struct core *k)
-{
-    struct opinion *of_primary = core_app(k)->views[A].opinions;
-
-    for (unsigned i = 0; i < NODES_MAX; i++)
-        of_primary[i].word = OPINION_UNKNOWN;
-    of_primary[state_member_slot(&k->state, NODE_C)].word = OPINION_FAILED;
-    assert_accepted(core_renew(k, true) && b_says(k, false), k);
-    pass_lag(k);
-    assert_accepted(core_renew(k, true), k);
-    assert_false(core_app(k)->views[B].behind); /* it may hang */
-    of_primary[state_member_slot(&k->state, NODE_C)].word = OPINION_UNKNOWN;
-    assert_accepted(core_renew(k, true), k);
-    assert_true(core_app(k)->views[B].behind);
 }
 
 TEST_ON(renewals_without_new_wal_are_no_writes_unless_they_are_handed_on, struct core *k)

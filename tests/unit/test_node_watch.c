@@ -256,12 +256,6 @@ TEST_ON(the_renewals_of_a_primary_that_hangs_are_no_writes, struct core *k)
     core_app(k)->written_ms -= late_us / 1000;
     assert_false(withdraws_ready(k, 1, late_us));
     core_app(k)->written_ms = core_app(k)->renewed_ms;
-    for (node_id n = NODE_A; n <= NODE_C; n++)
-        assert_accepted(core_opinion(k, n, A, OPINION_FAILED, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
-    assert_false(withdraws_ready(k, 1, late_us));
-    assert_accepted(core_heard(k, NODE_A, false), k);
-    assert_false(withdraws_ready(k, 1, late_us));
-    assert_accepted(core_renew(k, true), k); /* handed on: the primary may only be out of reach */
     assert_true(withdraws_ready(k, 1, late_us));
 }
 
