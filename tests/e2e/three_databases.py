@@ -3,13 +3,16 @@ from __future__ import annotations
 
 import re
 import shutil
+import socket
 
-from lab.postgres import BIN, USER
+from lab.coord import CoordNode
+from lab.postgres import BIN, PORT, USER
 from lab.files import edit
 from tests.e2e.rejoins import await_whole
 from tests.e2e.scenario import Stage, scenario
 
 THREE = dict(restarts=True, rejoins=True, nodes=("a1", "b1", "c1", "c2", "d1"), databases=("site-a", "site-b", "site-d"))
+STALE = "127.10.9.9"  # no site has this address
 
 
 def copy_anew(stage: Stage, site: str, primary: str) -> None:
@@ -20,6 +23,14 @@ def copy_anew(stage: Stage, site: str, primary: str) -> None:
     server.create_standby_of(stage.lab.server(primary))
     server.enable_guard()
     server.start()
+
+
+def restart_with(node: CoordNode, config: str) -> None:
+    node.kill()
+    node.config_file.write_text(config, encoding="utf-8")
+    logged = node.log.stat().st_size
+    node.start()
+    node.await_log("event=acting", logged, 60)
 
 
 def restore_without_site_d(stage: Stage, lead_mb: int) -> set[int]:
@@ -81,6 +92,19 @@ def a_person_decides_when_a_standby_that_was_not_ready_is_far_ahead(stage: Stage
     node.ctl_text("promote", "site-b", timeout_s=60)
     stage.moved()
     holds(stage, "site-b", written)
+
+
+@scenario(timing={"hold_down": "120s"}, **THREE)  # a slow restart of the primary's node moves nothing
+def a_stale_address_in_rejoin_is_told_and_a_server_that_is_away_is_not(stage: Stage) -> None:
+    """Neither trial gets an answer, so only the probes tell the two cases apart. A node makes its first trial when it starts."""
+    lab, a, b = stage.lab, stage.lab.node("site-a"), stage.lab.node("site-b")
+    lab.server("site-d").stop()
+    restart_with(b, b.config_text())  # it tries site-d, and is ahead of site-a with that
+    with socket.create_server((STALE, PORT)):  # holds the first trial up: if that ended before the first probe, the next would come a minute later
+        restart_with(a, re.sub("rejoin: .*", f'rejoin: "host={lab.b.address} hostaddr={STALE} user=replicator"', a.config_text()))
+        stage.client.await_acks(20)
+    lab.until(lambda: f"at site-a could not follow {lab.b.address}: it answers the probes" in a.ctl_text("status"), 90, "a warning")
+    stage.expect("at site-b could not follow" not in b.ctl_text("status"), "site-b does not blame its login for a server that is away")
 
 
 @scenario(suite="on-call", **{**THREE, "rejoins": False})
