@@ -222,8 +222,9 @@ static int run(const struct node_config *config)
     }
     /* libpq would send PGPASSWORD to any server that asks for a password, and the servers come from the cluster's configuration. */
     (void)unsetenv("PGPASSWORD");
-    (void)unsetenv("PGSERVICE");  /* its file may hold one */
-    (void)unsetenv("PGHOSTADDR"); /* every probe would reach that one server */
+    (void)unsetenv("PGSERVICE"); /* its file may hold one */
+    /* The login to our own server would go to this address instead of its socket. The probes pass a hostaddr of their own. */
+    (void)unsetenv("PGHOSTADDR");
     (void)unsetenv("PGTARGETSESSIONATTRS");
     (void)unsetenv("PGCLIENTENCODING"); /* it would win over PG_OWN_OPTIONS */
     (void)signal(SIGPIPE, SIG_IGN);

@@ -193,3 +193,17 @@ def a_locale_that_differs_at_the_standby_is_told(stage: Stage) -> None:
         lab.until(lambda: words in lab.node("site-c").ctl_text("status"), 60, "a warning")
     server.execute("DROP DATABASE shop")
     lab.await_ready(60)
+
+
+@scenario()
+def a_variable_of_libpq_does_not_lead_a_node_from_its_own_server_to_another(stage: Stage) -> None:
+    lab, node = stage.lab, stage.lab.node("site-b")
+    node.kill()
+    logged = node.log.stat().st_size
+    node.start(env={"PGHOSTADDR": lab.a.address})  # as the profile of the account postgres may set it
+    node.await_log("event=acting", logged, 60)
+    stage.client.await_acks(20)  # its probes have looked since
+    lab.await_ready()
+    lab.with_nothing_under_way(lab.a.kill)
+    stage.moved()
+    stage.counts(lost=0)
