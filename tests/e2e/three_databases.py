@@ -188,3 +188,23 @@ def a_standby_of_the_promoted_server_gets_its_slot_there(stage: Stage) -> None:
     lab.sql_writer("site-b").await_acks(200)  # its node has read it since
     witness.ctl_text("resume", "app")
     lab.until(lambda: near.execute("SELECT active FROM pg_replication_slots WHERE slot_name = 'site_d'") == [(True,)], 60, "site-d streaming through its slot")
+
+
+@scenario(**THREE)
+def a_standby_that_a_person_has_led_to_the_new_primary_is_no_longer_left_behind(stage: Stage) -> None:
+    """Status does not show `left_behind`. But a node that gets `rejoin:` later would point its server at the primary once more."""
+    lab, third, primary, node = stage.lab, stage.lab.server("site-d"), stage.lab.server("site-b"), stage.lab.node("site-d")
+    with_rejoin = node.config_file.read_text(encoding="utf-8")
+    restart_with(node, re.sub(r"(?m)^ *rejoin: .*\n", "", with_rejoin))
+    lab.node("site-c").ctl_text("switchover", "site-b", timeout_s=120)
+    third.execute("ALTER SYSTEM SET primary_slot_name = ''")
+    third.execute(f"ALTER SYSTEM SET primary_conninfo = 'host={primary.address} port={PORT} user=replicator'")
+    third.execute("SELECT pg_reload_conf()")
+    lab.until(lambda: primary.execute("SELECT state FROM pg_stat_replication") == [("streaming",)] * 2, 60, "both standbys streaming from site-b")
+    primary.await_replayed(third)
+    lab.sql_writer("site-b").await_acks(200)  # its node has read it since
+    await_whole(stage, "site-d")
+    restart_with(node, with_rejoin)
+    lab.sql_writer("site-b").await_acks(200)  # its node has looked at it since
+    await_whole(stage, "site-d")
+    stage.expect("event=rejoin_begins" not in node.log.read_text(encoding="utf-8"), "the log knows that it follows, so it is left alone")
