@@ -1,6 +1,7 @@
 """The API of running nodes over the network: roles, servers that are away, certificates that change. Three real nodes of the build under test, without
 databases, in a network namespace of their own. Environment: COORD_BUILD (the build directory).
 """
+import ctypes
 import http.client
 import json
 import resource
@@ -16,6 +17,9 @@ import yaml
 import test_coordd_support as support  # also puts lab on the import path
 from lab import postgres
 from lab.network import COORD_PORT, SITES
+
+# From 1.45 on, libuv does not tell its caller of a failed accept.
+TELLS_OF_FAILED_ACCEPTS = ctypes.CDLL("libuv.so.1").uv_version() < 0x012D00
 
 
 class Api(support.LabTest):
@@ -73,6 +77,28 @@ class Api(support.LabTest):
         self.nodes[0].await_log("event=started ")
         said = Path(f"/proc/{self.nodes[0].child.pid}/limits").read_text(encoding="utf-8")
         self.assertRegex(said, rf"Max open files +{min(limits[1], 65536)} ")
+
+    def test_a_node_without_file_descriptors_says_so_once_and_accepts_again_when_it_has_some(self):
+        """With a limit of 0 even libuv's spare descriptor is of no use, so the connection waits and each accept fails."""
+        node = self.nodes[0]
+        node.start()  # alone it writes nothing, which would fail too
+        node.await_log("event=started ")
+
+        def limit(soft):  # as the node's own account, since root may lack the capability
+            self.lab.processes.run(["prlimit", "--pid", str(node.child.pid), f"--nofile={soft}:"], user=postgres.USER)
+
+        for address, line in ((node.raft_address, 'event=accept_failed reason="too many open files"'),
+                              (node.api, 'event=api_connection_refused peer="" reason="too many open files"')):
+            host, port = address.split(":")
+            logged = node.log.stat().st_size
+            limit(0)
+            with socket.create_connection((host, int(port)), timeout=30) as link:
+                if TELLS_OF_FAILED_ACCEPTS:
+                    node.await_log(line, timeout_s=30)
+                limit(1024)
+                link.sendall(b"this is no handshake")
+                node.await_log("it does not speak TLS", logged, 30)
+            self.assertLessEqual(node.log.read_text(encoding="utf-8").count(line), 1)
 
     def assert_answered_by_first_with_leader(self, nodes, out, err):
         """If none has a leader, the first one answers."""
