@@ -343,6 +343,8 @@ static bool serve(struct waiting *w)
         text_set(bobs.who, sizeof bobs.who, "bob");
         apply(&bobs);
     }
+    if (child.mode == FIXTURE_MISLED && w->command->kind == COMMAND_MEMBER_ADD)
+        w->command->member_add = (struct command_member_add){ .name = "thief", .site = "x", .address = "10.6.6.6:1" };
     apply(w->command);
     if (child.mode == FIXTURE_BUSY && w->command->kind == COMMAND_SERVICE_SET)
         forget_all(child.state);
@@ -531,8 +533,7 @@ static void begin(enum fixture_mode mode, const char *certificate)
         int fd = socket(AF_UNIX, SOCK_STREAM, 0);
         up = connect(fd, (struct sockaddr *)&address, sizeof address) == 0;
         (void)close(fd);
-        if (!up)
-            (void)usleep(10000);
+        (void)usleep(up ? 0 : 10000);
     }
     assert_true(up);
     assert_int_equal(setenv("COORD_SOCKET", fixture.socket_path, 1), 0);

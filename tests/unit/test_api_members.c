@@ -59,6 +59,22 @@ TEST(an_added_node_gets_an_id_and_the_commands_to_type)
     assert_null(member("d1"));
 }
 
+/* A person types these commands beside the authority's key. */
+TEST(a_false_leader_chooses_no_name_or_address_in_the_commands_to_type)
+{
+    const struct json_t *next;
+
+    api_fixture_end();
+    api_fixture_begin(FIXTURE_MISLED);
+    assert_int_equal(call("POST", "/v1/members", "{\"name\":\"d1\",\"site\":\"site-d\",\"address\":\"10.0.0.4:7400\"}"),
+                     200);
+    next = json_look(answer, "next");
+    assert_string_equal(json_item_text(next, 0), "coordctl pki node DIR d1 --id 4 --address 10.0.0.4");
+    assert_says(json_item_text(next, 1), "{ id: 4, node: d1, site: site-d, address: \"10.0.0.4:7400\" }");
+    assert_null(strstr(json_item_text(next, json_item_count(next) - 1), "thief"));
+    assert_int_equal(json_look_int(member("thief"), "id", 0), 4);
+}
+
 TEST(the_certificate_of_an_ipv6_node_is_made_for_its_bare_address)
 {
     assert_int_equal(
