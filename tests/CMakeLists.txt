@@ -9,6 +9,9 @@ endif()
 
 coord_room(test_main SOURCES test.c LINKS cmocka)
 
+add_executable(beyond_array beyond_array.c)
+target_link_libraries(beyond_array PRIVATE coord_core)
+
 # Every room brings its tests in a file of its own: tests/<kind>/<room>.cmake.
 file(GLOB test_lists CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/*.cmake)
 foreach(test_list ${test_lists})

@@ -102,7 +102,7 @@ def run_kube() -> Result:
 
 
 def run_tidy() -> Result:
-    return tidy.run(SOURCE, build(SOURCE, "release", PROGRAMS))
+    return tidy.run(SOURCE, build(SOURCE, "release", (*PROGRAMS, "beyond_array")))
 
 
 def run_bench() -> Result:

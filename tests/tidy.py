@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import re
+import signal
 import subprocess
 import sys
 import time
@@ -227,6 +228,15 @@ def check_core_has_no_state(build: Path) -> list[str]:
     return wrong
 
 
+def check_traps(build: Path) -> list[str]:
+    """The other tests of C run under the sanitizers, so none of them would miss the flags of the release build."""
+    def end_of(case: str) -> int:
+        return subprocess.run([str(build / "tests/beyond_array"), case], check=False).returncode
+    traps = (-signal.SIGILL, -signal.SIGTRAP)  # which one depends on the processor
+    return [f"beyond_array {case} ended with {code}" for case, wanted in (("within", (0,)), ("core", traps), ("last", traps))
+            if (code := end_of(case)) not in wanted]
+
+
 def check_examples(source: Path, build: Path) -> list[str]:
     """Every example file is one that coordctl accepts; alerts.yaml is Prometheus', and has tests of its own."""
     wrong = []
@@ -276,6 +286,7 @@ def run(source: Path, build: Path) -> Result:
         "the model knows every command": model.check_commands,
         "the mutants fit the sources": mutants.stale,
         "core has no writable data": lambda: check_core_has_no_state(build),
+        "an index beyond its array ends the release build": lambda: check_traps(build),
     }
     result = Result()
     for name, check in checks.items():
