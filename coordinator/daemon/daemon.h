@@ -120,6 +120,7 @@ struct daemon {
     char tls_error[ERROR_TEXT_MAX]; /* why the files as they are now cannot be used; "": they are in force */
     const char *remote_file;        /* a secret or certificate that is not on a local disk; NULL: there is none */
     struct address_book addresses;
+    struct kept_text missed; /* node.missed_text */
     struct resolver *resolver;
     struct http_client *http;
     struct aws *aws; /* this host's identities for Amazon's services */

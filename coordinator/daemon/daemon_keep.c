@@ -1,4 +1,4 @@
-/* What this node keeps on disk: states and reports, for when the log has forgotten them or cannot be trusted, and the addresses of names. */
+/* What this node keeps on disk: states and reports, for when the log has forgotten them or cannot be trusted; the addresses of names; and what its standbys have missed. */
 #include "daemon/daemon.h"
 
 #include "base/text.h"
@@ -22,6 +22,14 @@ void daemon_keep_open(struct daemon *d)
 
     text_set(path, sizeof path, "%s/node/addresses", d->config->data_dir);
     address_book_open(&d->addresses, &d->loop, path);
+    d->missed = (struct kept_text){
+        .loop = &d->loop,
+        .text = d->node.missed_text,
+        .event = "missed_not_kept",
+        .fix = "look at the disk of data_dir: without this file, a restart forgets what a standby has missed"
+    };
+    text_set(d->missed.path, sizeof d->missed.path, "%s/node/missed", d->config->data_dir);
+    kept_text_load(&d->missed, sizeof d->node.missed_text);
     d->kept = (struct kept_states){ .loop = &d->loop, .data_dir = d->config->data_dir };
     d->reports = (struct kept_reports){
         .loop = &d->loop, .data_dir = d->config->data_dir, .make = make_report, .state = state_to_report, .ctx = d
@@ -34,6 +42,7 @@ void daemon_keep(struct daemon *d)
 
     if (!node_acts(&d->node))
         return;
+    kept_text_save(&d->missed, node_missed_note(&d->node));
     kept_states_follow(&d->kept, d->node.state, clock_now_us());
     if (d->config->tls_given && state_to_report(d) != NULL) /* without a certificate nobody could check them */
         kept_reports_follow(&d->reports, d->node.state, current, api_now_ms(d->api));

@@ -132,8 +132,10 @@ struct node_service {                /* of one service, in this life of the proc
     int64_t answerable_us; /* when an answer could last be sent, or the holder began to ask */
     int64_t unreceived_us; /* since when this site's server has not streamed; 0: it does */
     int64_t missed_us;     /* from then until the last sign of writes; 0: the log has counted all of that time */
-    int64_t blind_us; /* since a read last found it streaming: the time of writes in which nothing could show its lag */
+    /* Since a read last found it streaming: the time of writes in which nothing could show its lag, and what the last life of the process had counted. */
+    int64_t blind_us;
     int64_t counted_us; /* until when blind_us is counted; 0: not yet */
+    uint32_t kept_s;    /* what the next life of the process must know of these counts */
     /* The last renewal of whoever holds it, as it came through the log. */
     uint64_t seen_index;
     int64_t seen_us;
@@ -182,6 +184,8 @@ struct node {
     struct promises promises;
     struct runner runner;
     struct node_service services[SERVICES_MAX];
+    /* A line "SERVICE SECONDS" for each kept_s above 0. Whoever runs the node keeps it on the disk, and puts its whole lines back before the log is loaded. */
+    char missed_text[SERVICES_MAX * (NAME_MAX_BYTES + 6) + 1];
     struct submission *waiting; /* commands that could not be sent */
     struct refusals refusals;   /* of commands, as they were logged */
     uint64_t refused_commands;
@@ -243,6 +247,8 @@ void node_set_beat(struct node *n, uint32_t beat_ms); /* from now on node_beat()
 /* Member `by` says that a forced recovery has begun a new generation; 0: none does. The nodes of the old one may have a majority again, and would open
  * a second primary. So this node does not act meanwhile. It still runs Raft, so that a person can remove a member that is wrong. */
 void node_superseded(struct node *n, node_id by);
+/* Call after each beat. Brings `missed_text` up to date; true if it has changed. */
+bool node_missed_note(struct node *n);
 /* The probes' opinion of one site has changed. */
 void node_look_changed(struct node *n, service_id service, site_id site);
 /* A probe of the service's address at `site` was answered by this life of a server; 0: one without lease_guard. */

@@ -49,6 +49,7 @@ static void forget_removed_services(struct node *n)
             continue;
         n->services[i] = (struct node_service){ 0 };
         text_set(n->services[i].name, sizeof n->services[i].name, "%s", name);
+        node_missed_recall(n, (service_id)i);
         holder_forget(&n->holder, (service_id)i);
     }
     n->config_version = n->state->config_version;

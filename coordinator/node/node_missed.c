@@ -1,8 +1,17 @@
-/* What the standby beside this node has missed of the primary's writes, where the log cannot know it. */
+/* What the standby beside this node has missed of the primary's writes, where the log cannot know it. The count is kept on the disk, since this node
+ * may restart before there is a leader to tell (record 94). */
 #include "node/node_parts.h"
 
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/text.h"
 #include "core/standby.h"
 #include "core/verdict.h"
+
+#define TOO_MUCH_S                                                                                                     \
+    99999u /* more than any max_lag_seconds; it stands for every count above the limit, so that the file comes to rest */
 
 bool node_missed_too_much(const struct node *n, service_id service)
 {
@@ -74,8 +83,57 @@ static void count_missed(struct node *n, service_id service, const struct node_l
         seen->missed_us = written_us - seen->unreceived_us;
 }
 
+/* A node that has restarted measures no lag until the primary takes its canary, and until then goes by the log's `ready`. */
+static uint32_t worth_keeping_s(const struct node *n, service_id service, const struct node_look *own)
+{
+    const struct node_service *seen = &n->services[service];
+    const struct service *svc = &n->state->services[service];
+    bool lag_untold = own->measured && !own->opinion.ready &&
+                      standby_ready(svc, node_site(n), state_member_slot(n->state, n->config.self));
+
+    if (svc->primary == node_site(n))
+        return 0;
+    if (lag_untold || node_missed_too_much(n, service))
+        return TOO_MUCH_S;
+    return (uint32_t)((seen->missed_us + seen->blind_us) / 1000000);
+}
+
 void node_missed_count(struct node *n, service_id service, const struct node_look *own)
 {
     count_blind(n, service, own);
     count_missed(n, service, own);
+    n->services[service].kept_s = worth_keeping_s(n, service, own);
+}
+
+/* --- across a restart --- */
+
+void node_missed_recall(struct node *n, service_id service)
+{
+    struct node_service *seen = &n->services[service];
+    size_t length = strlen(seen->name);
+
+    for (const char *line = n->missed_text; *line != '\0'; line = strchr(line, '\n') + 1) {
+        if (strncmp(line, seen->name, length) == 0 && line[length] == ' ') {
+            unsigned long seconds = strtoul(line + length, NULL, 10);
+
+            seen->kept_s = seconds < TOO_MUCH_S ? (uint32_t)seconds : TOO_MUCH_S;
+            seen->blind_us = seen->kept_s * INT64_C(1000000);
+        }
+    }
+}
+
+bool node_missed_note(struct node *n)
+{
+    char text[sizeof n->missed_text];
+
+    if (!node_acts(n))
+        return false; /* an old state may lack services */
+    text[0] = '\0';
+    for (const struct node_service *seen = n->services; seen < n->services + n->state->service_end; seen++)
+        if (seen->kept_s != 0)
+            text_add(text, sizeof text, "%s %" PRIu32 "\n", seen->name, seen->kept_s);
+    if (text_equal(text, n->missed_text))
+        return false;
+    text_set(n->missed_text, sizeof n->missed_text, "%s", text);
+    return true;
 }

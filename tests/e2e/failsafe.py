@@ -295,6 +295,7 @@ def expect_no_gap(stage: Stage, since_us: int) -> None:
 
 @scenario(isolated=True, nodes=FIVE, suite="on-call")
 def a_standby_that_missed_what_was_written_on_promises_is_not_promoted(stage: Stage) -> None:
+    """Only the standby's node knows of that time, and it restarts before there is a leader to tell."""
     lab = stage.lab
     witnesses = [lab.node(name) for name in WITNESSES]
     for witness in witnesses:
@@ -303,8 +304,9 @@ def a_standby_that_missed_what_was_written_on_promises_is_not_promoted(stage: St
     lab.network.shape("site-b", "site-a", closed_port=POSTGRES_PORT)
     time.sleep(30)  # 10 s until a silent stream counts as ended, then max_lag_seconds
     lab.a.kill_postgres()
-    for witness in witnesses:
-        witness.start()
+    lab.node("b1").kill()
+    for node in [lab.node("b1"), *witnesses]:
+        node.start()
     lab.until(lambda: witnesses[0].service()["lease"]["state"] == "expired", 60, "the end of the lease")
     stage.await_health("critical", "the service is not moved")
     stage.expect(lab.server("site-b").in_recovery() and not stage.operations(), "no failover has started")

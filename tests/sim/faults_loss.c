@@ -2,7 +2,6 @@
  * blind the nodes at the same time. world_check.c judges the promotion, if one follows. */
 #include "tests/sim/faults_internal.h"
 
-#include "node/node_parts.h"
 #include "tests/sim/simnode.h"
 
 #define READY_US (5 * SIM_US_PER_S)     /* for a rebuilt standby to become ready */
@@ -59,8 +58,8 @@ static void add_a_mishap(struct world_service *ws)
             server_start(s);
         }
         return;
-    case 1: /* without a leader, a restart forgets the count */
-        if (n->up && !n->fatal && node_knows_leader(&n->node)) {
+    case 1:
+        if (n->up && !n->fatal) {
             simnode_crash(n);
             simnode_start(n);
         }

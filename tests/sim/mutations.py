@@ -272,6 +272,9 @@ BY_MISSED = {
     'time_on_promises_not_counted': Mutant(
         'a standby stays ready whatever it misses while the primary serves on promises',
         ('coordinator/node/node_promise.c', 'seen->missed_us = now_us - seen->unreceived_us;', ';')),
+    'restart_forgets_what_was_missed': Mutant(
+        'a node that restarts without a leader forgets what its standby has missed',
+        ('coordinator/node/node_log.c', 'node_missed_recall(n, (service_id)i);', '')),
     'pause_without_a_leader_not_counted': Mutant(
         'a standby stays ready whatever it misses in a pause while there is no leader',
         ('coordinator/node/node_missed.c', 'if (writes_unleased(n, svc) &&', 'if (false &&')),

@@ -131,6 +131,8 @@ static void on_beat(void *ctx)
         return;
     arena_enter(&n->arena);
     node_beat(&n->node);
+    if (node_missed_note(&n->node))
+        text_set(n->missed_text, sizeof n->missed_text, "%s", n->node.missed_text);
 }
 
 /* --- ports --- */
@@ -355,6 +357,7 @@ static void init_node(struct simnode *n)
     free(n->node.state);
     memset(&n->node, 0, sizeof n->node);
     node_init(&n->node, &setup, &ports);
+    text_set(n->node.missed_text, sizeof n->node.missed_text, "%s", n->missed_text);
 }
 
 void simnode_start(struct simnode *n)

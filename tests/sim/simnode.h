@@ -51,6 +51,7 @@ struct simnode {
     struct disk disk;
     struct arena arena;
     struct command_cluster_init first;
+    char missed_text[sizeof((struct node *)0)->missed_text]; /* on its disk */
 
     /* One life of the process. The state is kept after it ends, for the checks. */
     struct node node;

@@ -74,6 +74,45 @@ TEST(the_time_on_promises_counts)
     }
 }
 
+enum before_restart { TOO_LONG, SHORT, SHORT_AND_SHORT_AGAIN, TRICKLES, BEFORE_RESTART_COUNT };
+
+/* The primary closes when the restarted node no longer promises, and opens again if it lives to see a leader. */
+static void restart_without_a_leader(uint64_t seed, enum before_restart what)
+{
+    struct world *w = begin(seed);
+    struct server *standby = &service(w)->servers[1];
+
+    site_kill(w, 2);
+    service(w)->servers[0].firewalled = what != TRICKLES;
+    standby->lagging = what == TRICKLES;
+    for (unsigned second = 0; second < (what == SHORT || what == SHORT_AND_SHORT_AGAIN ? 7 : 15); second++) {
+        world_run(w, SIM_US_PER_S);
+        if (what == TRICKLES) {
+            standby->wal.lsn++;
+            standby->streamed_us = server_now_us(standby);
+        }
+    }
+    if (what != SHORT_AND_SHORT_AGAIN)
+        server_kill(&service(w)->servers[0]);
+    service(w)->servers[0].switched_off = what != SHORT_AND_SHORT_AGAIN;
+    for (unsigned restart = 0; restart < 2; restart++) {
+        simnode_crash(w->nodes[1]);
+        simnode_start(w->nodes[1]);
+        world_run(w, SIM_US_PER_S);
+    }
+    site_start(w, 2);
+    world_run(w, 9 * SIM_US_PER_S);
+    if (what == SHORT && w->nodes[1]->missed_text[0] != '\0')
+        sim_fail(w->sim, "the new primary's node still keeps %s", w->nodes[1]->missed_text);
+    lose_primary_after(w, 0, what == SHORT);
+}
+
+TEST(a_restart_without_a_leader_does_not_forget_that_time)
+{
+    for (uint64_t seed = 1; seed <= CASES * BEFORE_RESTART_COUNT; seed++)
+        restart_without_a_leader(seed, (enum before_restart)(seed % BEFORE_RESTART_COUNT));
+}
+
 TEST(a_pause_without_a_leader_counts)
 {
     for (uint64_t seed = 1; seed <= 2 * CASES; seed++) {
@@ -133,7 +172,7 @@ static struct world *begin_handing_on(uint64_t seed)
     return w;
 }
 
-/* Each restart makes the standby's node forget its count. */
+/* The standby's node forgets its count again and again, as with a disk that takes no file. */
 TEST(the_log_counts_renewals_that_are_handed_on)
 {
     for (uint64_t seed = 1; seed <= CASES; seed++) {
@@ -143,6 +182,7 @@ TEST(the_log_counts_renewals_that_are_handed_on)
         for (unsigned restart = 0; restart < 3; restart++) {
             world_run(w, 5 * SIM_US_PER_S);
             simnode_crash(w->nodes[1]);
+            w->nodes[1]->missed_text[0] = '\0';
             simnode_start(w->nodes[1]);
         }
         lose_primary_after(w, 5 * SIM_US_PER_S, false);
