@@ -41,13 +41,6 @@ static bool changes_directory(const struct enforcement *last, const struct enfor
     return last->instance != 0 && next->instance != last->instance && next->directory != last->directory;
 }
 
-/* A primary that hangs still renews, and a restart or a replay also moves the position. A report that is handed on repeats the last one, and says nothing. */
-static bool may_have_committed(const struct enforcement *last, const struct enforcement *report)
-{
-    return report->instance == last->instance && !last->holding.in_recovery &&
-           (report->holding.lsn != last->holding.lsn || report->known_index == last->known_index);
-}
-
 /* Moves the mark to what this server holds. A server in recovery may still reach the old mark, so it raises no alarm. `last` is the report before. */
 static void follow_server(struct state *s, service_id service, const struct enforcement *last,
                           const struct enforcement *report)
@@ -66,8 +59,6 @@ static void follow_server(struct state *s, service_id service, const struct enfo
     if ((accepted == OBSTACLE_LACKS || mark_branched(&svc->mark, report->holding.timeline)) &&
         !report->holding.in_recovery)
         standby_primary_restored(s, svc);
-    if (may_have_committed(last, report))
-        svc->written_ms = s->now_ms;
     mark_follow(&svc->mark, &report->holding, report->instance);
     svc->views[svc->lease.site].led_in = report->directory;
 }
@@ -224,12 +215,24 @@ static const char *renewal_refused(const struct service *svc, const struct enfor
     return server_refused(svc, report);
 }
 
+/* A primary that hangs still renews, and a restart or a replay also moves the position. A report that is handed on repeats the last one, and says nothing.
+ * The first renewal of an epoch may only look like that, since a grant puts its own index into its report. */
+static bool may_have_committed(const struct lease *lease, const struct enforcement *report)
+{
+    const struct enforcement *last = &lease->enforcement;
+    bool repeats = report->known_index == last->known_index && last->known_index != lease->renewed_index;
+
+    return report->instance == last->instance && !last->holding.in_recovery &&
+           (report->holding.lsn != last->holding.lsn || repeats);
+}
+
 void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_renew *in = &c->renew;
     struct service *svc = fsm_service(s, in->service, o);
     struct enforcement before;
     const char *why;
+    bool committed;
 
     if (svc == NULL)
         return;
@@ -244,6 +247,7 @@ void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
         return;
     }
     before = svc->lease.enforcement;
+    committed = may_have_committed(&svc->lease, &in->enforcement);
     why = renewal_refused(svc, &in->enforcement);
     if (why == NULL)
         why =
@@ -257,6 +261,8 @@ void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
         standby_primary_was_open(s, svc);
     rival_on_lease(s, svc);
     svc->renewed_ms = s->now_ms;
+    if (committed)
+        svc->written_ms = s->now_ms;
     follow_server(s, in->service, &before, &in->enforcement);
     partner_renewed(s, svc);
     if (before.enforcing != svc->lease.enforcement.enforcing)

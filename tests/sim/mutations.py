@@ -310,7 +310,7 @@ BY_MISSED = {
         ('coordinator/core/fsm_cluster.c', '|| now == OBSTACLE_GLASS_FILE', '')),
     'handed_on_renewals_not_counted': Mutant(
         'a standby stays ready while only renewals that are handed on show that the primary writes',
-        ('coordinator/core/fsm_lease.c', ' || report->known_index == last->known_index', '')),
+        ('coordinator/core/fsm_lease.c', ' || repeats)', ' || (repeats && false))')),
 }
 
 # Found by test_restored: in a seed, a copy may be newer than the holder's last read of its partner.

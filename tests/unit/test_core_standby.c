@@ -78,6 +78,14 @@ TEST_ON(nor_is_the_wal_that_a_restart_of_the_primary_finds, struct core *k)
     assert_false(no(k));
 }
 
+TEST_ON(nor_does_the_first_renewal_of_a_new_lease_show_a_write, struct core *k)
+{
+    assert_accepted(core_renew(k, true) && b_says(k, false) && core_expire(k), k);
+    core_pass(k, core_app(k)->config.max_lag_ms + 1);
+    assert_accepted(core_grant(k, A, true) && core_renew(k, true), k);
+    assert_false(no(k));
+}
+
 TEST_ON(a_raised_limit_counts_for_what_it_has_missed_already, struct core *k)
 {
     struct service_config config = core_app(k)->config;

@@ -224,6 +224,7 @@ TEST_ON(a_count_that_began_on_promises_goes_on_until_the_last_renewal, struct co
 {
     int64_t max_lag_us = (int64_t)core_app(k)->config.max_lag_ms * 1000;
 
+    core_app(k)->written_ms = core_app(k)->renewed_ms;
     assert_false(withdraws_ready(k, max_lag_us / 2, max_lag_us));
     assert_true(withdraws_ready(k, max_lag_us / 2, max_lag_us + 2));
     assert_true(withdraws_ready(k, 2 * max_lag_us, 0));
@@ -240,6 +241,7 @@ TEST_ON(a_stream_that_ends_under_the_last_promise_is_counted_too, struct core *k
     n.config = (struct node_setup){ .self = NODE_B, .site = "site-b" };
     n.ports = (struct node_ports){ .ctx = logged, .look = look, .wake = wake, .now_us = one_hour_us };
     n.state = &k->state;
+    core_app(k)->written_ms = core_app(k)->renewed_ms;
     for (int64_t left_us = 0; left_us <= 1; left_us++) {
         n.promises.given[APP].until_us = one_hour_us(NULL) + left_us;
         n.services[APP] = (struct node_service){ .seen_us = one_hour_us(NULL) + 2000 * core_app(k)->config.max_lag_ms };
@@ -253,7 +255,7 @@ TEST_ON(the_renewals_of_a_primary_that_hangs_are_no_writes, struct core *k)
 {
     int64_t late_us = (int64_t)core_app(k)->config.max_lag_ms * 2000;
 
-    core_app(k)->written_ms -= late_us / 1000;
+    core_app(k)->written_ms = core_app(k)->renewed_ms - late_us / 1000;
     assert_false(withdraws_ready(k, 1, late_us));
     core_app(k)->written_ms = core_app(k)->renewed_ms;
     assert_true(withdraws_ready(k, 1, late_us));
