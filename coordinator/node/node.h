@@ -132,7 +132,7 @@ struct node_service {                /* of one service, in this life of the proc
     int64_t answerable_us; /* when an answer could last be sent, or the holder began to ask */
     int64_t unreceived_us; /* since when this site's server has not streamed; 0: it does */
     int64_t missed_us;     /* from then until the last sign of writes; 0: the log has counted all of that time */
-    /* Since a read last found it streaming: the time of writes in which nothing could show its lag, and what the last life of the process had counted. */
+    /* Since a read last found it streaming, with a measured lag: the time of writes in which nothing could show its lag, and what the last life of the process had counted. */
     int64_t blind_us;
     int64_t counted_us; /* until when blind_us is counted; 0: not yet */
     uint32_t kept_s;    /* what the next life of the process must know of these counts */

@@ -39,13 +39,20 @@ static bool writes_unleased(const struct node *n, const struct service *svc)
     return node_acts(n) && service_may_write_unleased(svc) && standby_primary_writes(n->state, svc);
 }
 
+/* When this node applied the last renewal that showed a commit. */
+static int64_t last_commit_us(const struct node_service *seen, const struct service *svc)
+{
+    return seen->seen_us - (svc->renewed_ms - svc->written_ms) * 1000;
+}
+
 static bool has_promised(const struct node *n, service_id service)
 {
     return node_now_us(n) < n->promises.given[service].until_us;
 }
 
 /* A standby that no probe reads is taken to stream on, because the renewals show its lag (record 82). They do not while there is no leader, or while they are
- * handed on. So that time counts as missed, until a read finds the standby streaming. */
+ * handed on. So that time counts as missed, until a read finds the standby streaming. A stream alone does not end what was counted before a restart: it may be
+ * a trickle, and only a measured lag would show that. */
 static void count_blind(struct node *n, service_id service, const struct node_look *own)
 {
     struct node_service *seen = &n->services[service];
@@ -53,9 +60,9 @@ static void count_blind(struct node *n, service_id service, const struct node_lo
     bool writes_untold = node_knows_leader(n) ? lease_live(&svc->lease) && verdict_renews_unheard(n->state, svc)
                                               : has_promised(n, service) || writes_unleased(n, svc);
 
-    if (own->opinion.streaming && (own->read || is_partner(n, svc)))
+    if (own->opinion.streaming && ((own->read && own->measured) || is_partner(n, svc)))
         seen->blind_us = 0;
-    else if (own->opinion.streaming && writes_untold && seen->counted_us != 0)
+    else if (own->opinion.streaming && !own->read && writes_untold && seen->counted_us != 0)
         seen->blind_us += node_now_us(n) - seen->counted_us;
     seen->counted_us = node_now_us(n);
 }
@@ -66,7 +73,7 @@ static void count_missed(struct node *n, service_id service, const struct node_l
 {
     struct node_service *seen = &n->services[service];
     const struct service *svc = &n->state->services[service];
-    int64_t written_us = seen->seen_us - (svc->renewed_ms - svc->written_ms) * 1000;
+    int64_t written_us = last_commit_us(seen, svc);
     int64_t unnoticed_us = is_partner(n, svc) ? 0 : unnoticed_while_acting_us(n, own);
 
     if (own->opinion.streaming) {
@@ -75,12 +82,23 @@ static void count_missed(struct node *n, service_id service, const struct node_l
     }
     if (seen->unreceived_us == 0) {
         seen->unreceived_us = node_now_us(n) - unnoticed_us;
-        seen->missed_us = unnoticed_us > 0 || has_promised(n, service) ? 1 : 0;
+        seen->missed_us = unnoticed_us > 0 || has_promised(n, service) || seen->blind_us > 0 ? 1 : 0;
     }
     if (writes_unleased(n, svc) && (seen->missed_us > 0 || !node_knows_leader(n)))
         seen->missed_us = node_now_us(n) - seen->unreceived_us;
     else if (seen->missed_us > 0 && written_us - seen->unreceived_us > seen->missed_us)
         seen->missed_us = written_us - seen->unreceived_us;
+}
+
+/* What count_missed() will add if the stream turns out to have ended silently. */
+static int64_t silent_us(const struct node *n, service_id service, const struct node_look *own)
+{
+    const struct service *svc = &n->state->services[service];
+    bool writes_now = has_promised(n, service) || writes_unleased(n, svc);
+    int64_t idle_us = writes_now ? 0 : node_now_us(n) - last_commit_us(&n->services[service], svc);
+    int64_t unnoticed_us = unnoticed_while_acting_us(n, own);
+
+    return own->opinion.streaming && !is_partner(n, svc) && unnoticed_us > idle_us ? unnoticed_us - idle_us : 0;
 }
 
 /* A node that has restarted measures no lag until the primary takes its canary, and until then goes by the log's `ready`. */
@@ -95,7 +113,7 @@ static uint32_t worth_keeping_s(const struct node *n, service_id service, const 
         return 0;
     if (lag_untold || node_missed_too_much(n, service))
         return TOO_MUCH_S;
-    return (uint32_t)((seen->missed_us + seen->blind_us) / 1000000);
+    return (uint32_t)((seen->missed_us + seen->blind_us + silent_us(n, service, own)) / 1000000);
 }
 
 void node_missed_count(struct node *n, service_id service, const struct node_look *own)

@@ -74,43 +74,81 @@ TEST(the_time_on_promises_counts)
     }
 }
 
-enum before_restart { TOO_LONG, SHORT, SHORT_AND_SHORT_AGAIN, TRICKLES, BEFORE_RESTART_COUNT };
-
-/* The primary closes when the restarted node no longer promises, and opens again if it lives to see a leader. */
-static void restart_without_a_leader(uint64_t seed, enum before_restart what)
+static void restart_standbys_node(struct world *w)
 {
-    struct world *w = begin(seed);
-    struct server *standby = &service(w)->servers[1];
-
-    site_kill(w, 2);
-    service(w)->servers[0].firewalled = what != TRICKLES;
-    standby->lagging = what == TRICKLES;
-    for (unsigned second = 0; second < (what == SHORT || what == SHORT_AND_SHORT_AGAIN ? 7 : 15); second++) {
-        world_run(w, SIM_US_PER_S);
-        if (what == TRICKLES) {
-            standby->wal.lsn++;
-            standby->streamed_us = server_now_us(standby);
-        }
-    }
-    if (what != SHORT_AND_SHORT_AGAIN)
-        server_kill(&service(w)->servers[0]);
-    service(w)->servers[0].switched_off = what != SHORT_AND_SHORT_AGAIN;
-    for (unsigned restart = 0; restart < 2; restart++) {
+    for (unsigned restart = 0; restart < 2; restart++) { /* the second life does not get to act */
         simnode_crash(w->nodes[1]);
         simnode_start(w->nodes[1]);
         world_run(w, SIM_US_PER_S);
     }
     site_start(w, 2);
-    world_run(w, 9 * SIM_US_PER_S);
-    if (what == SHORT && w->nodes[1]->missed_text[0] != '\0')
-        sim_fail(w->sim, "the new primary's node still keeps %s", w->nodes[1]->missed_text);
-    lose_primary_after(w, 0, what == SHORT);
 }
 
 TEST(a_restart_without_a_leader_does_not_forget_that_time)
 {
-    for (uint64_t seed = 1; seed <= CASES * BEFORE_RESTART_COUNT; seed++)
-        restart_without_a_leader(seed, (enum before_restart)(seed % BEFORE_RESTART_COUNT));
+    for (uint64_t seed = 1; seed <= 2 * CASES; seed++) {
+        struct world *w = begin(seed);
+        struct server *primary = &service(w)->servers[0];
+        bool within = seed > CASES;
+
+        site_kill(w, 2);
+        primary->firewalled = true;
+        world_run(w, within ? 7 * SIM_US_PER_S : TOO_LONG_US);
+        server_kill(primary);
+        primary->switched_off = true;
+        restart_standbys_node(w);
+        world_run(w, TOO_LONG_US);
+        if (within && w->nodes[1]->missed_text[0] != '\0')
+            sim_fail(w->sim, "the new primary's node still keeps %s", w->nodes[1]->missed_text);
+        lose_primary_after(w, 0, within);
+    }
+}
+
+/* Each of the two times is within the limit. The primary closes when the restarted node no longer promises, and opens again under the new leader. */
+TEST(the_times_before_and_after_a_restart_add_up)
+{
+    for (uint64_t seed = 1; seed <= 2 * CASES; seed++) {
+        struct world *w = begin(seed);
+
+        if (seed > CASES) /* the node restarts before it has noticed that the stream has ended */
+            w->options.silence_us = SIGHT_NO_WAL_US;
+        site_kill(w, 2);
+        service(w)->servers[0].firewalled = true;
+        world_run(w, 8 * SIM_US_PER_S);
+        restart_standbys_node(w);
+        lose_primary_after(w, 7 * SIM_US_PER_S, false);
+    }
+}
+
+static void trickle(struct world *w, unsigned seconds)
+{
+    struct server *standby = &service(w)->servers[1];
+
+    standby->lagging = true;
+    for (unsigned i = 0; i < seconds; i++) {
+        world_run(w, SIM_US_PER_S);
+        standby->wal.lsn++;
+        standby->streamed_us = server_now_us(standby);
+    }
+}
+
+/* The primary's node dies, so its server is closed and takes no canary. Its WAL trickles on. */
+TEST(nor_does_a_restart_forget_a_lag_that_the_node_could_not_report)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed);
+
+        site_kill(w, 2);
+        trickle(w, 20);
+        simnode_crash(w->nodes[0]);
+        trickle(w, 3);
+        restart_standbys_node(w);
+        trickle(w, 5);
+        simnode_start(w->nodes[0]); /* else the failover would wait for a site that may be booting */
+        server_kill(&service(w)->servers[0]);
+        service(w)->servers[0].switched_off = true;
+        lose_primary_after(w, 5 * SIM_US_PER_S, false);
+    }
 }
 
 TEST(a_pause_without_a_leader_counts)

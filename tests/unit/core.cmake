@@ -14,6 +14,7 @@ if(TARGET coord_node)
   foreach(module holder holder_identity holder_partner holder_promises)
     coord_test(test_${module} unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_${module}.c ${CMAKE_CURRENT_LIST_DIR}/holder_fixture.c LINKS core_fixture coord_node)
   endforeach()
+  coord_test(test_node_missed unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_node_missed.c LINKS core_fixture coord_node)
   coord_test(test_node_rejoin unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_node_rejoin.c LINKS core_fixture coord_node)
   coord_test(test_node_watch unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_node_watch.c LINKS core_fixture coord_node)
   coord_test(test_promise unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_promise.c

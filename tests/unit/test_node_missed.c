@@ -1,0 +1,75 @@
+/* What the standby's node keeps of its count, and what its next life makes of that. tests/sim/test_missed.c has whole failovers. */
+#include "core_fixture.h"
+
+#include "base/text.h"
+#include "node/node_parts.h"
+
+#define S INT64_C(1000000)
+
+AROUND_EACH_TEST(core_setup, core_teardown);
+
+static struct node n;
+static int64_t now_us;
+
+static int64_t clock_us(void *ctx)
+{
+    (void)ctx;
+    return now_us;
+}
+
+/* The last renewal has just shown a commit. */
+static void start_with(struct core *k, const char *file)
+{
+    now_us = 100 * S;
+    n.config = (struct node_setup){ .self = NODE_B, .site = "site-b" };
+    n.ports = (struct node_ports){ .now_us = clock_us };
+    n.state = &k->state;
+    n.acts_from = 1;
+    n.services[APP] = (struct node_service){ .name = "app", .seen_us = now_us };
+    core_app(k)->written_ms = core_app(k)->renewed_ms;
+    text_set(n.missed_text, sizeof n.missed_text, "%s", file);
+    node_missed_recall(&n, APP);
+}
+
+static const char *file_after(struct node_look own)
+{
+    node_missed_count(&n, APP, &own);
+    (void)node_missed_note(&n);
+    return n.missed_text;
+}
+
+TEST_ON(only_the_services_own_line_counts, struct core *k)
+{
+    start_with(k, "ap 99999\n\napple 99999\napp 7\n");
+    assert_int_equal(n.services[APP].blind_us, 7 * S);
+    start_with(k, "app 99999999999999999999999\n");
+    assert_true(node_missed_too_much(&n, APP));
+}
+
+TEST_ON(a_stream_ends_the_old_count_only_once_its_lag_is_measured, struct core *k)
+{
+    struct node_look own = { .opinion = { .streaming = true, .ready = true }, .read = true };
+
+    start_with(k, "app 99999\n");
+    assert_string_equal(file_after(own), "app 99999\n");
+    own.measured = true;
+    assert_string_equal(file_after(own), "");
+    assert_false(node_missed_too_much(&n, APP) || node_missed_note(&n));
+}
+
+/* As when the standby's host has rebooted, and its server is not up yet. */
+TEST_ON(the_old_count_goes_on_although_no_probe_has_read_the_standby, struct core *k)
+{
+    start_with(k, "app 7\n");
+    assert_string_equal(file_after((struct node_look){ 0 }), "app 7\n");
+    n.services[APP].seen_us = now_us += 2 * S;
+    assert_string_equal(file_after((struct node_look){ 0 }), "app 9\n");
+}
+
+TEST_ON(a_silence_is_kept_only_as_far_as_the_primary_has_written, struct core *k)
+{
+    start_with(k, "");
+    now_us += 5 * S;
+    assert_string_equal(file_after((struct node_look){ .opinion.streaming = true, .unnoticed_us = 8 * S }), "app 3\n");
+    assert_string_equal(file_after((struct node_look){ .opinion.streaming = true, .unnoticed_us = 5 * S }), "");
+}
