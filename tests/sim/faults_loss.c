@@ -64,8 +64,9 @@ static void add_a_mishap(struct world_service *ws)
             simnode_start(n);
         }
         return;
-    case 2: /* a standby that no probe reads has a wider bound: docs/safety.md, Limits */
-        faults_impair(s, (enum impairment)sim_random(w->sim, s->site == ws->primary ? IMPAIR_COUNT : IMPAIR_LOGIN));
+    case 2:
+        faults_impair(s, (enum impairment)sim_random(w->sim, IMPAIR_COUNT));
+        s->was_unread = s->was_unread || s->refuses_probes || s->logins_wait || s->is_full || s->logins_hang;
         return;
     default:
         return;
@@ -125,6 +126,8 @@ void faults_starve_and_lose(struct world *w)
     world_run(w, READY_US);
     allowed_us = world_loss_allowed_us(ws);
     starved_us = allowed_us + sim_between(w->sim, 0, allowed_us / 2);
+    if (sim_chance(w->sim, 200000)) /* beyond the bound for a standby that no probe reads */
+        starved_us *= 2;
     w->faults_last = true;
     pause_perhaps(ws, 400000);
     primary = &ws->servers[ws->primary];

@@ -18,6 +18,17 @@ static uint64_t leading_term(const struct world *w)
     return term;
 }
 
+/* A server that is full lets no new probe in, and only a canary shows that an outage is over. */
+static bool keeps_a_probe_out(const struct server *s)
+{
+    const struct world *w = s->world;
+
+    for (unsigned i = 0; s->is_full && i < w->options.node_count; i++)
+        if (w->nodes[i]->up && !simnode_has_session(w->nodes[i], s))
+            return true;
+    return s->refuses_probes || s->logins_wait;
+}
+
 static void check_service(struct world_service *ws, bool same_leader)
 {
     const struct service *svc = world_service(ws);
@@ -28,9 +39,9 @@ static void check_service(struct world_service *ws, bool same_leader)
         return;
     writes = ws->world->sim->now_us - s->acknowledged_us < SIM_US_PER_S;
     untold = !writes && !svc->outage.lasts && service_enforced(svc);
-    /* Behind a firewall the outage is real for the clients at all other hosts. And only a canary shows that it is over. */
-    unended = writes && !s->firewalled && !s->refuses_probes && !s->logins_wait && !s->is_full && !s->logins_hang &&
-              svc->outage.lasts && !operation_active(&svc->operation) && lease_live(&svc->lease);
+    /* The outage is real for the clients behind a firewall, and for those whose login hangs. */
+    unended = writes && !s->firewalled && !s->logins_hang && !keeps_a_probe_out(s) && svc->outage.lasts &&
+              !operation_active(&svc->operation) && lease_live(&svc->lease);
     ws->outage_wrong_s = same_leader && (untold || unended) ? ws->outage_wrong_s + 1 : 0;
     if (ws->outage_wrong_s > PATIENCE_S + svc->lease.ttl_ms / 1000)
         sim_fail(ws->world->sim, "for %u s service %u has acknowledged %s", ws->outage_wrong_s, ws->number,

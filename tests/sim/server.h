@@ -59,6 +59,7 @@ struct server {
     bool in_recovery;
     bool replaying;         /* a primary that has just started: it is in recovery, too, and ends that by itself */
     struct wal promoted_at; /* where this life has left recovery by a promotion; zeros: it has not */
+    bool was_unread;        /* it has kept the probes out while it was starved of WAL */
     bool lagging;           /* hears how far the primary is, and receives nothing of it */
     bool disk_hangs;        /* it answers reads, and its guard answers; it writes and receives nothing */
     bool replay_stalls;     /* it receives WAL, and its reads show none of it */

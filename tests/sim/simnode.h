@@ -86,6 +86,7 @@ void simnode_guard_ports(struct node_ports *ports);
 
 /* simnode_watch.c */
 void simnode_watch_start(struct simnode *n);
+bool simnode_has_session(const struct simnode *n, const struct server *s); /* of its probes; `n` is up */
 bool simnode_look(void *ctx, service_id service, site_id site, struct node_look *out);
 
 /* simnode_steps.c */

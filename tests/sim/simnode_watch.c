@@ -46,6 +46,11 @@ static struct watch *watch_of(const struct simnode *n, service_id service, site_
     return &n->watches[service * n->world->server_count + site];
 }
 
+bool simnode_has_session(const struct simnode *n, const struct server *s)
+{
+    return watch_of(n, s->service->number, s->site)->session == s->process.life + 1;
+}
+
 bool simnode_look(void *ctx, service_id service, site_id site, struct node_look *out)
 {
     const struct watch *watch = watch_of(ctx, service, site);

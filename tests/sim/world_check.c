@@ -176,15 +176,23 @@ int64_t world_loss_allowed_us(const struct world_service *ws)
 }
 
 /* Nobody counts between the crash of a standby's node and the entry that tells of it. Without a leader that entry may be long in coming, but then the
- * primary lacks the node's promise, and stops within one ttl. The node also forgets for how long the stream had been silent. */
+ * primary lacks the node's promise, and stops within one ttl. The node also forgets what it had counted since the last whole second. */
 static int64_t uncounted_us(const struct world_service *ws, const struct server *to, const struct server *from)
 {
     struct span span = ws->world->nodes[to->site]->unnoticed;
     int64_t written_us, ttl_us = (int64_t)ws->ttl_ms * SIM_US_PER_MS;
 
-    span.from_us -= ws->world->options.silence_us;
+    span.from_us -= SIM_US_PER_S;
     written_us = lacks_us(ws, to, from, span);
     return written_us < ttl_us ? written_us : ttl_us;
+}
+
+/* The renewals may hide this much lag of a standby that no probe reads, beside what its node counts: docs/safety.md, Limits. */
+static int64_t unread_us(const struct server *to)
+{
+    const struct world_options *o = &to->world->options;
+
+    return to->was_unread ? ((int64_t)o->max_lag_ms * 5 / 4 + 5 * (int64_t)o->timing.renew_ms) * SIM_US_PER_MS : 0;
 }
 
 /* Only a fence tells what a primary has written without a lease: docs/safety.md, Which server may lead. */
@@ -220,7 +228,7 @@ static void check_loss(struct world_service *ws, const struct service *svc)
     if (loss_has_no_limit(ws, &svc->operation) || (svc->operation.overrides & 1u << GATE_READY) != 0)
         return;
     lost_us = lacks_us(ws, to, from, (struct span){ 0, INT64_MAX });
-    allowed_us += uncounted_us(ws, to, from);
+    allowed_us += uncounted_us(ws, to, from) + unread_us(to);
     if (lost_us > allowed_us)
         sim_fail(ws->world->sim,
                  "site %u is promoted at timeline %u lsn %" PRIu64 " and lacks %" PRId64
