@@ -191,6 +191,8 @@ void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
     if (svc->primary != SITE_NONE && !before.enforcing && log_was_away(s, svc))
         standby_primary_was_open(s, svc);
     follow_server(s, in->service, &before, &in->enforcement);
+    if (svc->primary != SITE_NONE && !before.enforcing)
+        standby_primary_wrote_unseen(s, svc);
     s->epoch_counter++;
     svc->primary = in->site;
     svc->proof = (struct proof){ 0 };
@@ -260,10 +262,12 @@ void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
     if (before.enforcing ? !svc->lease.enforcement.enforcing : log_was_away(s, svc))
         standby_primary_was_open(s, svc);
     rival_on_lease(s, svc);
-    svc->renewed_ms = s->now_ms;
-    if (committed)
-        svc->written_ms = s->now_ms;
     follow_server(s, in->service, &before, &in->enforcement);
+    if (committed) {
+        standby_primary_wrote_unseen(s, svc);
+        svc->written_ms = s->now_ms;
+    }
+    svc->renewed_ms = s->now_ms;
     partner_renewed(s, svc);
     if (before.enforcing != svc->lease.enforcement.enforcing)
         event_add(s,

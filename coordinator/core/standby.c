@@ -71,21 +71,41 @@ bool standby_restore_is_recent(const struct service *svc)
     return svc->restored_ms != 0 && svc->renewed_ms - svc->restored_ms <= (int64_t)svc->config.max_lag_ms;
 }
 
+static int64_t trail_step_ms(const struct service *svc)
+{
+    return svc->config.max_lag_ms / (TRAIL_COUNT - 1);
+}
+
+static void add_to_trail(struct service *svc, int64_t now_ms)
+{
+    struct trail *t = &svc->trail;
+
+    for (unsigned i = 0; i + 1 < TRAIL_COUNT; i++)
+        t->lsns[i] = t->lsns[i + 1];
+    t->lsns[TRAIL_COUNT - 1] = svc->mark.lsn;
+    t->newest_ms = now_ms;
+}
+
 /* The trail advances by one position at a time, and only with new WAL. So a time in which the primary was down counts as one step, however long it was. */
 static void extend_trail(struct service *svc, int64_t now_ms)
 {
     struct trail *t = &svc->trail;
-    const unsigned newest = TRAIL_COUNT - 1;
 
-    if (svc->mark.lsn < t->lsns[newest]) /* a promotion or a restore has given WAL up */
+    if (svc->mark.lsn < t->lsns[TRAIL_COUNT - 1]) /* a promotion or a restore has given WAL up */
         *t = (struct trail){ 0 };
-    if (svc->mark.lsn == t->lsns[newest] || svc->written_ms != now_ms ||
-        now_ms - t->newest_ms < (int64_t)(svc->config.max_lag_ms / newest))
+    if (svc->mark.lsn != t->lsns[TRAIL_COUNT - 1] && svc->written_ms == now_ms &&
+        now_ms - t->newest_ms >= trail_step_ms(svc))
+        add_to_trail(svc, now_ms);
+}
+
+void standby_primary_wrote_unseen(const struct state *s, struct service *svc)
+{
+    int64_t unseen_ms = s->now_ms - svc->renewed_ms;
+
+    if (unseen_ms <= (int64_t)svc->lease.ttl_ms || svc->mark.lsn <= svc->trail.lsns[TRAIL_COUNT - 1])
         return;
-    for (unsigned i = 0; i < newest; i++)
-        t->lsns[i] = t->lsns[i + 1];
-    t->lsns[newest] = svc->mark.lsn;
-    t->newest_ms = now_ms;
+    for (int64_t i = 0; i < TRAIL_COUNT && i * trail_step_ms(svc) <= unseen_ms; i++)
+        add_to_trail(svc, s->now_ms);
 }
 
 bool standby_lacks_old_wal(const struct service *svc, uint64_t received_lsn)
@@ -99,7 +119,7 @@ int64_t standby_lacks_since_ms(const struct service *svc, uint64_t received_lsn)
 
     for (unsigned i = 0; received_lsn != 0 && i <= newest; i++)
         if (received_lsn < svc->trail.lsns[i])
-            return svc->trail.newest_ms - (int64_t)(newest - i) * (svc->config.max_lag_ms / newest);
+            return svc->trail.newest_ms - (int64_t)(newest - i) * trail_step_ms(svc);
     return INT64_MAX;
 }
 

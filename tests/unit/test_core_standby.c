@@ -381,6 +381,23 @@ TEST_ON(commits_are_missed_although_every_probe_fails, struct core *k)
     assert_true(core_app(k)->views[B].behind && standby_lacks_old_wal(core_app(k), had));
 }
 
+/* As on promises, or in a pause while the primary's node is cut off. */
+TEST_ON(wal_from_a_time_without_renewals_is_as_old_as_that_time, struct core *k)
+{
+    for (unsigned by_grant = 0; by_grant < 2; by_grant++) {
+        uint64_t had;
+
+        write_for(k, 10);
+        assert_accepted(!by_grant || (core_set(k, SERVICE_PAUSE) && core_renew(k, false) && core_expire(k)), k);
+        had = k->holding.lsn++;
+        core_pass(k, core_app(k)->config.max_lag_ms * 3 / 4);
+        assert_accepted(by_grant ? core_grant(k, A, false) : core_renew(k, true), k);
+        assert_false(standby_lacks_old_wal(core_app(k), had));
+        write_for(k, 2);
+        assert_true(standby_lacks_old_wal(core_app(k), had));
+    }
+}
+
 TEST_ON(nor_does_wal_grow_old_while_nothing_is_written, struct core *k)
 {
     write_for(k, 10);
