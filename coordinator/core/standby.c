@@ -76,26 +76,18 @@ static int64_t trail_step_ms(const struct service *svc)
     return svc->config.max_lag_ms / (TRAIL_COUNT - 1);
 }
 
-static void add_to_trail(struct service *svc, int64_t now_ms)
+static void add_to_trail(struct trail *t, uint64_t lsn, int64_t now_ms)
 {
-    struct trail *t = &svc->trail;
-
     for (unsigned i = 0; i + 1 < TRAIL_COUNT; i++)
         t->lsns[i] = t->lsns[i + 1];
-    t->lsns[TRAIL_COUNT - 1] = svc->mark.lsn;
+    t->lsns[TRAIL_COUNT - 1] = lsn;
     t->newest_ms = now_ms;
 }
 
-/* The trail advances by one position at a time, and only with new WAL. So a time in which the primary was down counts as one step, however long it was. */
-static void extend_trail(struct service *svc, int64_t now_ms)
+void standby_extend_trail(const struct service *svc, struct trail *t, uint64_t lsn, int64_t now_ms)
 {
-    struct trail *t = &svc->trail;
-
-    if (svc->mark.lsn < t->lsns[TRAIL_COUNT - 1]) /* a promotion or a restore has given WAL up */
-        *t = (struct trail){ 0 };
-    if (svc->mark.lsn != t->lsns[TRAIL_COUNT - 1] && svc->written_ms == now_ms &&
-        now_ms - t->newest_ms >= trail_step_ms(svc))
-        add_to_trail(svc, now_ms);
+    if (lsn > t->lsns[TRAIL_COUNT - 1] && now_ms - t->newest_ms >= trail_step_ms(svc))
+        add_to_trail(t, lsn, now_ms);
 }
 
 void standby_primary_wrote_unseen(const struct state *s, struct service *svc)
@@ -105,7 +97,7 @@ void standby_primary_wrote_unseen(const struct state *s, struct service *svc)
     if (unseen_ms <= (int64_t)svc->lease.ttl_ms || svc->mark.lsn <= svc->trail.lsns[TRAIL_COUNT - 1])
         return;
     for (int64_t i = 0; i < TRAIL_COUNT && i * trail_step_ms(svc) <= unseen_ms; i++)
-        add_to_trail(svc, s->now_ms);
+        add_to_trail(&svc->trail, svc->mark.lsn, s->now_ms);
 }
 
 bool standby_lacks_old_wal(const struct service *svc, uint64_t received_lsn)
@@ -128,7 +120,10 @@ void standby_follow(struct state *s, service_id service)
     struct service *svc = &s->services[service];
     bool writes = svc->written_ms == s->now_ms || standby_primary_writes(s, svc);
 
-    extend_trail(svc, s->now_ms);
+    if (svc->mark.lsn < svc->trail.lsns[TRAIL_COUNT - 1]) /* a promotion or a restore has given WAL up */
+        svc->trail = (struct trail){ 0 };
+    if (svc->written_ms == s->now_ms)
+        standby_extend_trail(svc, &svc->trail, svc->mark.lsn, s->now_ms);
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
         struct site_view *view = &svc->views[site];

@@ -9,6 +9,9 @@
 /* Call after each entry. Notes since when each site has not reported that it receives WAL, and sets `behind` if the primary has been writing for longer than the
  * policy's lag since then. Both stay until the site's node reports that it receives again. */
 void standby_follow(struct state *s, service_id service);
+/* Adds `lsn` if it is new, and the last position is a quarter of the policy's lag old. So a time in which the primary was down counts as one step, however long
+ * it was. `now_ms` is on the clock of `t`. */
+void standby_extend_trail(const struct service *svc, struct trail *t, uint64_t lsn, int64_t now_ms);
 /* The primary went on writing for the policy's lag after WAL that this standby still lacks. That needs no probe of the primary, and holds whether or not the
  * standby streams now (record 82). False if `received_lsn` is 0: not known. */
 bool standby_lacks_old_wal(const struct service *svc, uint64_t received_lsn);

@@ -45,6 +45,7 @@ struct node_look { /* what this node's probes say of one site of a service */
     struct opinion opinion;
     bool measured;              /* the lag was measured in this life of the process */
     bool read, unread, put_off; /* as in struct sight */
+    uint64_t received_lsn;      /* likewise */
     uint64_t replayed_lsn;      /* likewise */
     uint64_t streamed_lsn;      /* likewise */
     epoch_t follows_epoch;      /* likewise */
@@ -135,7 +136,12 @@ struct node_service {                /* of one service, in this life of the proc
     /* Since a read last found it streaming, with a measured lag: the time of writes in which nothing could show its lag, and what the last life of the process had counted. */
     int64_t blind_us;
     int64_t counted_us; /* until when blind_us is counted; 0: not yet */
-    uint32_t kept_s;    /* what the next life of the process must know of these counts */
+    /* The log's trail, continued with the positions that the holder has told only in its requests for promises. */
+    struct trail trail;
+    uint64_t told_lsn;         /* the newest of those; 0: none */
+    instance_id told_instance; /* the server life that it is of */
+    bool lacks_told_wal; /* at the last read, the standby lacked the oldest position, and the log could not know that */
+    uint32_t kept_s;     /* what the next life of the process must know of these counts */
     /* The last renewal of whoever holds it, as it came through the log. */
     uint64_t seen_index;
     int64_t seen_us;

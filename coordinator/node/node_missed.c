@@ -17,7 +17,8 @@ bool node_missed_too_much(const struct node *n, service_id service)
 {
     const struct node_service *seen = &n->services[service];
 
-    return seen->missed_us + seen->blind_us > (int64_t)n->state->services[service].config.max_lag_ms * 1000;
+    return seen->lacks_told_wal ||
+           seen->missed_us + seen->blind_us > (int64_t)n->state->services[service].config.max_lag_ms * 1000;
 }
 
 /* A node that starts applies old renewals until it acts. They must not look like writes during a silence that began before. */
@@ -90,6 +91,45 @@ static void count_missed(struct node *n, service_id service, const struct node_l
         seen->missed_us = written_us - seen->unreceived_us;
 }
 
+void node_missed_hear(struct node *n, const struct command_renew *renew)
+{
+    struct node_service *seen = &n->services[renew->service];
+    const struct service *svc = &n->state->services[renew->service];
+
+    if (svc->present && renew->node == svc->lease.holder && renew->enforcement.instance == svc->mark.instance &&
+        renew->enforcement.holding.lsn > svc->mark.lsn && renew->enforcement.holding.lsn > seen->told_lsn) {
+        seen->told_lsn = renew->enforcement.holding.lsn;
+        seen->told_instance = renew->enforcement.instance;
+    }
+}
+
+/* Any WAL ends count_missed(), however late it is. Without a canary only positions show that, and the log gets none on promises, or from renewals that are
+ * handed on. */
+static void follow_trail(struct node *n, service_id service, const struct node_look *own)
+{
+    struct node_service *seen = &n->services[service];
+    const struct service *svc = &n->state->services[service];
+    int64_t now_ms = node_now_us(n) / 1000;
+    bool is_ahead = seen->told_lsn > svc->mark.lsn;
+    /* By a promotion or a restore. A server that is in recovery may still get there. */
+    bool given_up =
+        is_ahead && seen->told_instance != svc->mark.instance && !svc->lease.enforcement.holding.in_recovery;
+
+    if (given_up || seen->told_lsn < svc->trail.lsns[0])
+        seen->told_lsn = 0;
+    if (seen->told_lsn == 0 || seen->trail.lsns[TRAIL_COUNT - 1] == 0) {
+        seen->trail = svc->trail;
+        seen->trail.newest_ms = now_ms - (n->state->now_ms - svc->trail.newest_ms);
+    }
+    if (seen->told_lsn == 0 || is_partner(n, svc)) {
+        seen->lacks_told_wal = false;
+        return;
+    }
+    standby_extend_trail(svc, &seen->trail, is_ahead ? seen->told_lsn : svc->mark.lsn, now_ms);
+    if (own->read)
+        seen->lacks_told_wal = own->received_lsn != 0 && own->received_lsn < seen->trail.lsns[0];
+}
+
 /* What count_missed() will add if the stream turns out to have ended silently. */
 static int64_t silent_us(const struct node *n, service_id service, const struct node_look *own)
 {
@@ -120,6 +160,7 @@ void node_missed_count(struct node *n, service_id service, const struct node_loo
 {
     count_blind(n, service, own);
     count_missed(n, service, own);
+    follow_trail(n, service, own);
     n->services[service].kept_s = worth_keeping_s(n, service, own);
 }
 

@@ -34,6 +34,7 @@ void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t l
 
 /* node_missed.c */
 void node_missed_count(struct node *n, service_id service, const struct node_look *own); /* `own`: of this site */
+void node_missed_hear(struct node *n, const struct command_renew *renew); /* of a request for a promise */
 void node_missed_recall(struct node *n, service_id service); /* the service has just got its place and name */
 /* By this node's own count, which may have begun before the log's, its standby has missed more than max_lag_seconds of writes. */
 bool node_missed_too_much(const struct node *n, service_id service);

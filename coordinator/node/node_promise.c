@@ -205,6 +205,7 @@ static void on_ask(struct node *n, node_id from, const struct promise_ask *ask)
                                        ask, now_us);
     if (answer.verdict == PROMISE_GIVEN && seen->unreceived_us != 0)
         seen->missed_us = now_us - seen->unreceived_us;
+    node_missed_hear(n, &ask->renew);
     note_answer(n, from, ask, answer.verdict);
     if (send_answer(n, from, &answer) || is_first)
         seen->answerable_us = now_us;

@@ -21,6 +21,7 @@ struct node_look node_look_of(const struct node *n, const struct sight *sight, u
                                .read = sight->read,
                                .unread = sight->unread,
                                .put_off = sight->put_off,
+                               .received_lsn = sight->received_lsn,
                                .replayed_lsn = sight->replayed_lsn,
                                .streamed_lsn = sight->streamed_lsn,
                                .follows_epoch = sight->follows_epoch,

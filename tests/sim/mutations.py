@@ -275,6 +275,9 @@ BY_MISSED = {
     'restart_forgets_what_was_missed': Mutant(
         'a node that restarts without a leader forgets what its standby has missed',
         ('coordinator/node/node_log.c', 'node_missed_recall(n, (service_id)i);', '')),
+    'trickle_hides_the_lag_on_promises': Mutant(
+        'any WAL keeps a standby ready while the log gets no positions',
+        ('coordinator/node/node_promise.c', 'node_missed_hear(n, &ask->renew);', '')),
     'pause_without_a_leader_not_counted': Mutant(
         'a standby stays ready whatever it misses in a pause while there is no leader',
         ('coordinator/node/node_missed.c', 'if (writes_unleased(n, svc) &&', 'if (false &&')),

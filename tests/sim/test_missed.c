@@ -36,6 +36,19 @@ static void lose_primary_after(struct world *w, int64_t span_us, bool replaced)
     end(w);
 }
 
+/* After a long time without a leader, a failover waits for a primary whose node has not been heard since. This node lives, so only the lag can hold it up. */
+static void lose_server_after(struct world *w, int64_t span_us, bool replaced)
+{
+    world_run(w, span_us);
+    server_kill(&service(w)->servers[0]);
+    service(w)->servers[0].switched_off = true;
+    site_start(w, 2);
+    world_run(w, 2 * SIM_US_PER_S);
+    if (world_service(service(w))->paused)
+        people_set(service(w), SERVICE_RESUME);
+    lose_primary_after(w, 5 * SIM_US_PER_S, replaced);
+}
+
 TEST(the_silence_before_the_stream_is_given_up_counts)
 {
     for (uint64_t seed = 1; seed <= 2 * CASES; seed++) {
@@ -70,7 +83,7 @@ TEST(the_time_on_promises_counts)
         struct world *w = begin(seed);
         site_kill(w, 2);
         service(w)->servers[0].firewalled = true;
-        lose_primary_after(w, TOO_LONG_US, false);
+        lose_server_after(w, TOO_LONG_US, false);
     }
 }
 
@@ -259,7 +272,23 @@ static void starve_unread(uint64_t seed, enum no_position how, bool within)
     if (how == IN_A_PAUSE)
         cut_primary_from(w, 1);
     service(w)->servers[0].firewalled = true;
-    lose_primary_after(w, within ? 5 * SIM_US_PER_S : TOO_LONG_US, within);
+    lose_server_after(w, within ? 5 * SIM_US_PER_S : TOO_LONG_US, within);
+}
+
+/* The standby streams all the time, and its node writes no canary. */
+TEST(a_trickle_of_wal_does_not_hide_the_lag_while_the_log_gets_no_position)
+{
+    for (uint64_t seed = 1; seed <= 4 * CASES; seed++) {
+        bool handed_on = seed % 2 == 0, within = seed > 2 * CASES;
+        struct world *w = handed_on ? begin_handing_on(seed) : begin(seed);
+
+        world_run(w, 2 * SIM_US_PER_S);
+        if (!handed_on)
+            site_kill(w, 2);
+        service(w)->servers[0].firewalled = true;
+        trickle(w, within ? 7 : 15);
+        lose_server_after(w, 0, within);
+    }
 }
 
 TEST(a_standby_that_no_probe_reads_is_not_taken_to_stream_for_ever)

@@ -66,6 +66,42 @@ TEST_ON(the_old_count_goes_on_although_no_probe_has_read_the_standby, struct cor
     assert_string_equal(file_after((struct node_look){ 0 }), "app 9\n");
 }
 
+static struct node_look streams_at(uint64_t lsn)
+{
+    return (struct node_look){ .opinion.streaming = true, .read = true, .received_lsn = lsn };
+}
+
+/* The holder asks for promises, and tells a new position each time. The standby stays where the log has last seen the primary. */
+static void fall_behind_on_promises(struct core *k)
+{
+    const struct service *svc = core_app(k);
+    struct command_renew renew = { APP, svc->lease.epoch, svc->lease.holder, 1, svc->lease.enforcement };
+
+    start_with(k, "");
+    for (unsigned i = 0; i < TRAIL_COUNT; i++) {
+        assert_false(node_missed_too_much(&n, APP));
+        now_us += svc->config.max_lag_ms * INT64_C(1000) / (TRAIL_COUNT - 1);
+        renew.enforcement.holding.lsn += 10;
+        node_missed_hear(&n, &renew);
+        (void)file_after(streams_at(svc->mark.lsn));
+    }
+    assert_string_equal(n.missed_text, "app 99999\n");
+}
+
+TEST_ON(wal_that_was_told_with_promises_is_missed_until_it_arrives_or_is_given_up, struct core *k)
+{
+    struct service *svc = core_app(k);
+
+    fall_behind_on_promises(k);
+    assert_string_equal(file_after(streams_at(svc->mark.lsn + 10)), "");
+    fall_behind_on_promises(k);
+    svc->mark.instance++;
+    svc->lease.enforcement.holding.in_recovery = true;
+    assert_string_equal(file_after(streams_at(svc->mark.lsn)), "app 99999\n");
+    svc->lease.enforcement.holding.in_recovery = false;
+    assert_string_equal(file_after(streams_at(svc->mark.lsn)), "");
+}
+
 TEST_ON(a_silence_is_kept_only_as_far_as_the_primary_has_written, struct core *k)
 {
     start_with(k, "");
