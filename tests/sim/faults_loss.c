@@ -8,6 +8,8 @@
 #define COMMAND_US (2 * SIM_US_PER_S)   /* for a person's command to reach the guard */
 #define FAILOVER_US (10 * SIM_US_PER_S) /* after the lease has run out */
 #define CUTS_MAX 3
+#define MISHAPS_MAX 3 /* in each cut */
+#define AWAY_MS_MAX 6000
 
 static void stop_the_wal(struct server *primary)
 {
@@ -44,6 +46,19 @@ static void cut_nodes(struct world *w, unsigned primary_host)
     }
 }
 
+/* As a link that is back for a moment, or too slow: the standby gets a little of the WAL that it lacks. */
+static void let_some_wal_through(struct server *s)
+{
+    const struct server *primary = world_server(s->service, s->service->primary);
+
+    if (s->running && s->in_recovery && !s->severed && !s->process.paused && s->upstream == primary->site &&
+        s->wal.timeline == primary->wal.timeline && s->wal.lsn < primary->wal.lsn) {
+        sim_note(s->world->sim, "server %u of service %u gets a little WAL", s->site, s->service->number);
+        s->streamed_lsn = ++s->wal.lsn;
+        s->streamed_us = server_now_us(s);
+    }
+}
+
 /* To the primary or to a standby, in the middle of it. */
 static void add_a_mishap(struct world_service *ws)
 {
@@ -51,7 +66,9 @@ static void add_a_mishap(struct world_service *ws)
     struct server *s = &ws->servers[sim_random(w->sim, w->server_count)];
     struct simnode *n = w->nodes[s->site];
 
-    switch (sim_random(w->sim, 4)) {
+    if (s->host_dead || s->process.paused || n->process.paused)
+        return;
+    switch (sim_random(w->sim, 7)) {
     case 0:
         if (s->running) {
             server_kill(s);
@@ -67,6 +84,17 @@ static void add_a_mishap(struct world_service *ws)
     case 2:
         faults_impair(s, (enum impairment)sim_random(w->sim, IMPAIR_COUNT));
         s->was_unread = s->was_unread || s->refuses_probes || s->logins_wait || s->is_full || s->logins_hang;
+        return;
+    case 3:
+        site_kill(w, s->site);
+        faults_later(w, UNDO_SITE_DOWN, s->site, AWAY_MS_MAX);
+        return;
+    case 4:
+        site_pause(w, s->site, true);
+        faults_later(w, UNDO_SITE_PAUSE, s->site, AWAY_MS_MAX);
+        return;
+    case 5:
+        let_some_wal_through(s);
         return;
     default:
         return;
@@ -93,14 +121,19 @@ static void starve(struct world_service *ws, const struct server *primary, int64
 {
     struct world *w = ws->world;
     int64_t cut_us = sim_chance(w->sim, 600000) ? span_us : sim_between(w->sim, span_us / 3, span_us);
-    int64_t mishap_us = sim_chance(w->sim, 300000) ? 0 : sim_between(w->sim, 0, cut_us);
+    int64_t left_us = cut_us;
 
     cut_nodes(w, primary->host);
     if (world_service(ws)->paused && sim_chance(w->sim, 500000))
         people_set(ws, SERVICE_RESUME);
-    world_run(w, mishap_us);
-    add_a_mishap(ws);
-    world_run(w, cut_us - mishap_us);
+    for (int64_t count = sim_between(w->sim, 1, MISHAPS_MAX); count > 0; count--) {
+        int64_t wait_us = sim_chance(w->sim, 300000) ? 0 : sim_between(w->sim, 0, left_us);
+
+        world_run(w, wait_us);
+        left_us -= wait_us;
+        add_a_mishap(ws);
+    }
+    world_run(w, left_us);
     net_heal(&w->net);
     sim_note(w->sim, "network heals");
     world_run(w, span_us - cut_us);
