@@ -57,6 +57,12 @@ static XLogRecPtr newest_end(void)
     return flushed;
 }
 
+void guard_holding_follow(void)
+{
+    if (!RecoveryInProgress())
+        (void)newest_end();
+}
+
 /* A file system that does not count its blocks or its inodes reports a total of 0. */
 static bool has_no_room(const char *path, uint64 bytes)
 {

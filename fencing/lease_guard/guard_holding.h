@@ -29,6 +29,8 @@ extern XLogRecPtr guard_holding_found(void);
 /* The end of the last record, flushed or not. Not during recovery. */
 extern XLogRecPtr guard_holding_inserted(void);
 
+/* The worker calls this while nobody asks. Otherwise the first `lsn` after a long silence of coordd would be as old as that silence. */
+extern void guard_holding_follow(void);
 extern struct guard_holding guard_holding_read(const struct guard_status *status);
 
 /* Installs the hook that keeps standbys away; only while the library is preloaded. */

@@ -19,6 +19,7 @@
 #include "storage/ipc.h"
 
 #include "guard_held.h"
+#include "guard_holding.h"
 #include "guard_protocol.h"
 #include "guard_seal.h"
 #include "guard_state.h"
@@ -27,7 +28,7 @@
 #define CONNECTIONS_MAX 16
 #define BACKLOG 128 /* generous, because a non-blocking connect fails when the backlog is full */
 #define RESTART_SECONDS 1
-#define IDLE_SECONDS 1 /* between two looks at the seal and the socket's file while nobody asks */
+#define IDLE_SECONDS 1 /* between two looks at the seal, the socket's file and the WAL while nobody asks */
 
 enum { POLL_POSTMASTER, POLL_LISTEN, POLL_CONNECTIONS };
 
@@ -283,6 +284,8 @@ static void turn(struct worker *w)
     ready = ppoll(fds, lengthof(fds), &pause, &UnBlockSig);
     if (ready == 0 && guard_seal_owed())
         (void)guard_seal_follow();
+    if (ready == 0)
+        guard_holding_follow();
     if (ready < 0) {
         if (errno != EINTR)
             ereport(FATAL, (errmsg("lease_guard: ppoll failed: %m")));

@@ -4,6 +4,7 @@ import os
 import shutil
 import subprocess
 import threading
+import time
 import unittest
 
 import psycopg2
@@ -115,6 +116,14 @@ class HoldingTest(unittest.TestCase):
             server.sql(f"CREATE TABLE {table} AS SELECT generate_series(1, 1000)")
             wait_until(lambda begun=begun: self.holds(server) > begun, "the end moves with the commit")
             before = self.holds(server)
+
+    def test_the_first_answer_after_a_silence_is_not_from_before_it(self):
+        server = self.server()
+        server.must_open()
+        begun = lsn(server.sql("SELECT pg_current_wal_insert_lsn()")[0][0])
+        server.sql("CREATE TABLE t ()")
+        time.sleep(5)  # the worker looks each second; any question would make it look, too
+        self.assertGreater(self.holds(server), begun)
 
     def test_a_restored_server_archives_its_timeline_only_under_a_lease(self):
         server = self.server(settings={"archive_mode": "on", "archive_command": "'test ! -e lease_guard.held'", "restore_command": "false"})
