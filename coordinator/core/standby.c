@@ -94,7 +94,8 @@ void standby_primary_wrote_unseen(const struct state *s, struct service *svc)
 {
     int64_t unseen_ms = s->now_ms - svc->renewed_ms;
 
-    if (unseen_ms <= (int64_t)svc->lease.ttl_ms || svc->mark.lsn <= svc->trail.lsns[TRAIL_COUNT - 1])
+    if (unseen_ms <= (int64_t)svc->lease.ttl_ms || unseen_ms < trail_step_ms(svc) ||
+        svc->mark.lsn <= svc->trail.lsns[TRAIL_COUNT - 1])
         return;
     for (int64_t i = 0; i < TRAIL_COUNT && i * trail_step_ms(svc) <= unseen_ms; i++)
         add_to_trail(&svc->trail, svc->mark.lsn, s->now_ms);

@@ -398,6 +398,19 @@ TEST_ON(wal_from_a_time_without_renewals_is_as_old_as_that_time, struct core *k)
     }
 }
 
+TEST_ON(but_not_older_however_many_such_times_there_are, struct core *k)
+{
+    uint64_t had = k->holding.lsn;
+
+    core_app(k)->config.max_lag_ms = 3600 * 1000;
+    for (unsigned i = 0; i < 2 * TRAIL_COUNT; i++) {
+        k->holding.lsn++;
+        core_pass(k, core_app(k)->lease.ttl_ms + 1);
+        assert_accepted(core_renew(k, true), k);
+    }
+    assert_false(standby_lacks_old_wal(core_app(k), had));
+}
+
 TEST_ON(nor_does_wal_grow_old_while_nothing_is_written, struct core *k)
 {
     write_for(k, 10);
