@@ -79,11 +79,29 @@ void server_acknowledge(struct server *s, uint64_t lsn)
     world_on_acknowledged(s->service, s);
 }
 
+static void note_lsn(struct server *s)
+{
+    s->noted_lsn = s->wal.lsn;
+    s->noted_us = s->world->sim->now_us;
+}
+
+uint64_t server_tell_lsn(struct server *s)
+{
+    uint64_t told = s->world->sim->now_us - s->noted_us < SIM_US_PER_S ? s->noted_lsn : s->wal.lsn;
+
+    if (s->noted_lsn == 0)
+        return s->wal.lsn;
+    note_lsn(s);
+    return told;
+}
+
 bool server_write(struct server *s)
 {
     if (!server_passes(s) || s->disk_hangs || s->read_only)
         return false;
     world_on_write(s);
+    if (s->noted_lsn == 0 || s->world->sim->now_us - s->noted_us >= SIM_US_PER_S)
+        note_lsn(s);
     s->wal.lsn++;
     if (!s->partner.required)
         server_acknowledge(s, s->wal.lsn);
@@ -200,7 +218,7 @@ static void start(struct server *s, bool break_glass)
     if (s->replaying || s->starting)
         sim_after(s->world->sim, sim_between(s->world->sim, 0, REPLAY_MAX_US), &s->process, on_replayed, NULL, s);
     s->streamed_us = INT64_MIN;
-    s->streamed_lsn = s->primary_lsn = 0;
+    s->streamed_lsn = s->primary_lsn = s->noted_lsn = 0;
     s->replay_stalls = false;
     s->guard = guard_rules_start(sim_random(s->world->sim, UINT64_MAX) + 1, break_glass, false, false);
     s->partner = (struct partner_rules){ 0 };

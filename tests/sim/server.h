@@ -60,6 +60,7 @@ struct server {
     bool replaying;         /* a primary that has just started: it is in recovery, too, and ends that by itself */
     struct wal promoted_at; /* where this life has left recovery by a promotion; zeros: it has not */
     bool was_unread;        /* it has kept the probes out while it was starved of WAL */
+    bool got_late_wal;      /* likewise, it has got a little of what it lacked */
     bool lagging;           /* hears how far the primary is, and receives nothing of it */
     bool disk_hangs;        /* it answers reads, and its guard answers; it writes and receives nothing */
     bool replay_stalls;     /* it receives WAL, and its reads show none of it */
@@ -92,12 +93,14 @@ struct server {
     struct partner_rules partner;
     struct partner_slot slot;
     struct wal wal;
-    struct wal replayed;         /* while its replay stalls: what its reads show */
-    int64_t streamed_us;         /* own clock, when WAL last arrived; INT64_MIN: not in this life */
-    uint64_t streamed_lsn;       /* how far it then was */
-    uint64_t primary_lsn;        /* the primary's position, as last told with the WAL */
-    uint64_t connection;         /* of its WAL receiver: rises with each one that ends */
-    int64_t renewed_us;          /* by its own clock: when the log last accepted a renewal for it */
+    struct wal replayed;   /* while its replay stalls: what its reads show */
+    int64_t streamed_us;   /* own clock, when WAL last arrived; INT64_MIN: not in this life */
+    uint64_t streamed_lsn; /* how far it then was */
+    uint64_t primary_lsn;  /* the primary's position, as last told with the WAL */
+    uint64_t connection;   /* of its WAL receiver: rises with each one that ends */
+    int64_t renewed_us;    /* by its own clock: when the log last accepted a renewal for it */
+    uint64_t noted_lsn;    /* what its guard tells next; 0: nothing was committed in this life */
+    int64_t noted_us;
     uint64_t acknowledged_lsn;   /* on its timeline */
     uint64_t inherited_lsn;      /* what its partner held when that was promoted in its place */
     uint64_t acknowledged_count; /* writes, ever */
@@ -148,6 +151,8 @@ bool server_passes(const struct server *s);
 bool server_write(struct server *s);
 /* Clients are answered, up to this position. */
 void server_acknowledge(struct server *s, uint64_t lsn);
+/* The `lsn` of its guard's status: where it was at the last one, or a second ago. */
+uint64_t server_tell_lsn(struct server *s);
 /* From now on, and for this life, it writes to its service's archive or reads from it. */
 void server_use_archive(struct server *s);
 /* A standby confirms to its sender that it holds `wal`. */

@@ -61,7 +61,7 @@ static void answer_status(struct server *s, struct simnode *n, const struct guar
                                          .holding = { .system = s->system,
                                                       .timeline = s->wal.timeline,
                                                       .in_recovery = s->in_recovery || s->replaying,
-                                                      .lsn = s->replaying ? 1 : s->wal.lsn },
+                                                      .lsn = s->replaying ? 1 : server_tell_lsn(s) },
                                          .replayed = { s->system, s->promoted_at.timeline, false, s->promoted_at.lsn },
                                          .end_lsn = s->replaying ? 1 : s->wal.lsn,
                                          .partner = guard_partner_look(s),

@@ -187,12 +187,17 @@ static int64_t uncounted_us(const struct world_service *ws, const struct server 
     return written_us < ttl_us ? written_us : ttl_us;
 }
 
-/* The renewals may hide this much lag of a standby that no probe reads, beside what its node counts: docs/safety.md, Limits. */
-static int64_t unread_us(const struct server *to)
+/* Two cases have a wider bound (docs/safety.md, Limits). Where WAL comes late, the lag that the renewals may hide takes the place of the count. For a standby
+ * that no probe reads, it adds to the count. */
+static int64_t hidden_us(const struct server *to)
 {
     const struct world_options *o = &to->world->options;
+    int64_t lag_us = ((int64_t)o->max_lag_ms * 5 / 4 + 5 * (int64_t)o->timing.renew_ms) * SIM_US_PER_MS;
+    int64_t count_us = lag_allowed_us(to->service) * 16 / 15;
 
-    return to->was_unread ? ((int64_t)o->max_lag_ms * 5 / 4 + 5 * (int64_t)o->timing.renew_ms) * SIM_US_PER_MS : 0;
+    if (to->was_unread)
+        return lag_us;
+    return to->got_late_wal && lag_us > count_us ? lag_us - count_us : 0;
 }
 
 /* Only a fence tells what a primary has written without a lease: docs/safety.md, Which server may lead. */
@@ -228,7 +233,7 @@ static void check_loss(struct world_service *ws, const struct service *svc)
     if (loss_has_no_limit(ws, &svc->operation) || (svc->operation.overrides & 1u << GATE_READY) != 0)
         return;
     lost_us = lacks_us(ws, to, from, (struct span){ 0, INT64_MAX });
-    allowed_us += uncounted_us(ws, to, from) + unread_us(to);
+    allowed_us += uncounted_us(ws, to, from) + hidden_us(to);
     if (lost_us > allowed_us)
         sim_fail(ws->world->sim,
                  "site %u is promoted at timeline %u lsn %" PRIu64 " and lacks %" PRId64
