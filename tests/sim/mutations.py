@@ -14,9 +14,6 @@ BY_SEEDS = {
     'any_stream_ends_left_behind': Mutant(
         'a standby that streams is not pointed at the new primary, whoever sends and through whichever slot',
         ('coordinator/node/node_watch.c', ' && node_rejoin_is_settled(n, service);', ';')),
-    'old_primary_is_not_left_behind': Mutant(
-        'the site that a move leaves is never pointed at the new primary while it streams',
-        ('coordinator/core/fsm_lease.c', '(site != from || svc->config.site_count > 2)', 'site != from')),
     'promote_without_certificate': Mutant(
         'PROMOTE is applied, and proposed, without proof',
         ('coordinator/core/promotion.c', 'if (!certificate_any(&svc->proof, &svc->lease, kind)) {', '*kind = CERT_AGENT; if (0) {')),
@@ -251,6 +248,9 @@ BY_OTHER_SERVICE = {
 
 # Found by test_missed: in most seeds the log's count and the node's make up for each other.
 BY_MISSED = {
+    'old_primary_is_not_left_behind': Mutant(
+        'the site that a move leaves is never pointed at the new primary while it streams',
+        ('coordinator/core/fsm_lease.c', '(site != from || svc->config.site_count > 2)', 'site != from')),
     'any_keepalive_counts': Mutant(
         'keepalives from another standby show that nothing is missed',
         ('coordinator/core/sight.c', '(sender_is_primary(svc, view) && svc->mark.lsn != 0', '(svc->mark.lsn != 0')),

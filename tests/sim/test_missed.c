@@ -252,7 +252,11 @@ TEST(the_silence_counts_from_the_first_read)
         service(w)->servers[0].firewalled = true;
         simnode_crash(w->nodes[1]);
         simnode_start(w->nodes[1]);
-        lose_primary_after(w, within ? 5 * SIM_US_PER_S : TOO_LONG_US, within);
+        world_run(w, within ? 5 * SIM_US_PER_S : TOO_LONG_US);
+        /* The positions that are told with the renewals would make up for the count. */
+        if (!within && w->nodes[1]->node.services[0].missed_us <= SIGHT_NO_WAL_US)
+            sim_fail(w->sim, "the silence is not counted");
+        lose_primary_after(w, 0, within);
     }
 }
 
@@ -372,10 +376,36 @@ TEST(keepalives_from_another_standby_do_not_hide_a_gap)
         world_run(w, 3 * SIM_US_PER_S);
         service(w)->servers[0].firewalled = true;
         world_run(w, 4 * TOO_LONG_US);
+        if (standby_receives(world_state(w), world_service(service(w)), 2))
+            sim_fail(w->sim, "the far standby counts as receiving");
         site_kill(w, 0);
         world_run(w, 10 * SIM_US_PER_S);
         if (service(w)->primary != 0)
             sim_fail(w->sim, "the primary is site %u", service(w)->primary);
+        end(w);
+    }
+}
+
+/* It streams, so no lag would ever lead to its rejoin. */
+TEST(a_primary_that_was_made_a_standby_of_a_third_server_follows_its_successor)
+{
+    struct world_options options = world_options_default();
+
+    options.data_sites = 3;
+    options.node_count = 5;
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = boot(create_with(seed, &options));
+        struct server *old = &service(w)->servers[0];
+
+        w->faults_last = true; /* each rejoin succeeds */
+        site_kill(w, 0);
+        world_run(w, TOO_LONG_US);
+        server_rebuild(old, &service(w)->servers[2]);
+        server_point_at(old, 2);
+        site_start(w, 0);
+        world_run(w, 3 * TOO_LONG_US);
+        if (service(w)->primary != 1 || old->upstream != 1)
+            sim_fail(w->sim, "the primary is site %u, and site 0 follows site %u", service(w)->primary, old->upstream);
         end(w);
     }
 }
