@@ -23,8 +23,9 @@ void standby_lag_raised(const struct state *s, struct service *svc);
 /* Call when the log learns that the primary's guard is open or has been, or is back after a time in which the guard was open; before renewed_ms changes. The primary may have written ever since that renewal, perhaps while
  * there was no leader to count. If that is longer than the policy's lag, each standby is `behind` until its node says anew that it streams. */
 void standby_primary_was_open(const struct state *s, struct service *svc);
-/* Call when a report has moved the mark, and the primary could write ever since the last renewal; before renewed_ms changes. If that is longer than a ttl,
- * nothing tells when the WAL was written, so a standby that lacks any of it counts as lacking it since then. */
+/* Call when a report has moved the mark, and the primary could write ever since the last renewal; before renewed_ms changes. Nothing tells when in that time
+ * the WAL was written, so a standby that lacks any of it counts as lacking it since then. Does nothing for a time within a ttl, or within a quarter of the
+ * policy's lag. */
 void standby_primary_wrote_unseen(const struct state *s, struct service *svc);
 /* Call when the primary has gone back to an older state. A standby with the history from before lacks no bytes, and lags only by the time since then. A
  * failover to it would undo the restore, so no standby is ready any more. */

@@ -11,7 +11,6 @@
 #include "core/verdict.h"
 #include "io/log.h"
 
-#define DISPROVED_US (60 * INT64_C(1000000)) /* no renewal is under way for so long */
 #define TOO_MUCH_S                                                                                                     \
     99999u /* more than any max_lag_seconds; it stands for every count above the limit, so that the file comes to rest */
 
@@ -105,17 +104,6 @@ void node_missed_hear(struct node *n, const struct command_renew *renew)
     }
 }
 
-/* The WAL that was told of is gone, by a promotion or a restore; a server that is in recovery may still get there. Or it never was: the holder's own renewals
- * stay below it, so the request came from a thief of its key. */
-static bool told_wal_is_gone(const struct node *n, const struct node_service *seen, const struct service *svc)
-{
-    int64_t since_us = seen->promised_us > n->leader_since_us ? seen->promised_us : n->leader_since_us;
-
-    if (seen->told_instance != svc->mark.instance)
-        return !svc->lease.enforcement.holding.in_recovery;
-    return lease_live(&svc->lease) && !verdict_renews_unheard(n->state, svc) && seen->seen_us - since_us > DISPROVED_US;
-}
-
 /* Any WAL ends count_missed(), however late it is. Without a canary only positions show that, and the log gets none on promises, or from renewals that are
  * handed on. */
 static void follow_trail(struct node *n, service_id service, const struct node_look *own)
@@ -124,8 +112,11 @@ static void follow_trail(struct node *n, service_id service, const struct node_l
     const struct service *svc = &n->state->services[service];
     int64_t now_ms = node_now_us(n) / 1000;
     bool is_ahead = seen->told_lsn > svc->mark.lsn;
+    /* By a promotion or a restore. A server that is in recovery may still get there. */
+    bool given_up =
+        is_ahead && seen->told_instance != svc->mark.instance && !svc->lease.enforcement.holding.in_recovery;
 
-    if ((is_ahead && told_wal_is_gone(n, seen, svc)) || seen->told_lsn < svc->trail.lsns[0])
+    if (given_up || seen->told_lsn < svc->trail.lsns[0])
         seen->told_lsn = 0;
     if (seen->told_lsn == 0 || seen->trail.lsns[TRAIL_COUNT - 1] == 0) {
         seen->trail = svc->trail;
@@ -140,7 +131,7 @@ static void follow_trail(struct node *n, service_id service, const struct node_l
         seen->lacks_told_wal = own->received_lsn != 0 && own->received_lsn < seen->trail.lsns[0];
 }
 
-/* What count_missed() will add if the stream turns out to have ended silently. Nothing if the positions show that the primary is idle. */
+/* What count_missed() will add if the stream turns out to have ended silently. Nothing if fresh positions show that a primary with a lease is idle. */
 static int64_t silent_us(const struct node *n, service_id service, const struct node_look *own)
 {
     const struct node_service *seen = &n->services[service];
@@ -149,12 +140,14 @@ static int64_t silent_us(const struct node *n, service_id service, const struct 
                              ? seen->promised_us
                              : last_commit_us(seen, svc);
     int64_t silent_since_us = node_now_us(n) - unnoticed_while_acting_us(n, own);
+    bool is_asked = node_now_us(n) - seen->promised_us <= (int64_t)svc->lease.ttl_ms * 1000;
+    bool positions_are_fresh = is_asked || !verdict_renews_unheard(n->state, svc);
 
     if (!own->opinion.streaming || is_partner(n, svc))
         return 0;
     if (writes_unleased(n, svc))
         return node_now_us(n) - silent_since_us;
-    if (own->received_lsn >= seen->told_lsn && own->received_lsn >= svc->mark.lsn)
+    if (positions_are_fresh && own->received_lsn >= seen->told_lsn && own->received_lsn >= svc->mark.lsn)
         return 0;
     return written_us > silent_since_us ? written_us - silent_since_us : 0;
 }
@@ -184,6 +177,17 @@ void node_missed_count(struct node *n, service_id service, const struct node_loo
 
 /* --- across a restart --- */
 
+static void say_recalled(const struct node_service *seen)
+{
+    char missed[32] = "more than max_lag_seconds";
+
+    if (seen->kept_s != TOO_MUCH_S)
+        text_set(missed, sizeof missed, "%" PRIu32 " s", seen->kept_s);
+    log_event(LOG_LEVEL_WARNING, "missed_recalled", "service=%s missed=%s reason=%s", seen->name, missed,
+              "its standby had missed writes before this start; that counts until it streams and this node has "
+              "measured its lag");
+}
+
 void node_missed_recall(struct node *n, service_id service)
 {
     struct node_service *seen = &n->services[service];
@@ -195,10 +199,7 @@ void node_missed_recall(struct node *n, service_id service)
 
             seen->kept_s = seconds < TOO_MUCH_S ? (uint32_t)seconds : TOO_MUCH_S;
             seen->blind_us = seen->kept_s * INT64_C(1000000);
-            log_event(LOG_LEVEL_WARNING, "missed_recalled", "service=%s seconds=%" PRIu32 " reason=%s", seen->name,
-                      seen->kept_s,
-                      "its standby had missed writes before this start; that counts until it streams and a canary gets "
-                      "in at the primary");
+            say_recalled(seen);
         }
     }
 }

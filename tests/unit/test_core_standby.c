@@ -398,7 +398,7 @@ TEST_ON(wal_from_a_time_without_renewals_is_as_old_as_that_time, struct core *k)
     }
 }
 
-TEST_ON(but_not_older_however_many_such_times_there_are, struct core *k)
+TEST_ON(such_times_age_nothing_while_each_is_shorter_than_a_step, struct core *k)
 {
     uint64_t had = k->holding.lsn;
 

@@ -25,7 +25,6 @@ static void start_with(struct core *k, const char *file)
     n.ports = (struct node_ports){ .now_us = clock_us };
     n.state = &k->state;
     n.acts_from = 1;
-    n.leader_since_us = 0;
     n.services[APP] = (struct node_service){ .name = "app", .seen_us = now_us };
     core_app(k)->written_ms = core_app(k)->renewed_ms;
     text_set(n.missed_text, sizeof n.missed_text, "%s", file);
@@ -84,7 +83,6 @@ static void fall_behind_on_promises(struct core *k)
         now_us += svc->config.max_lag_ms * INT64_C(1000) / (TRAIL_COUNT - 1);
         renew.enforcement.holding.lsn += 10;
         node_missed_hear(&n, &renew);
-        n.services[APP].promised_us = now_us;
         (void)file_after(streams_at(svc->mark.lsn));
     }
     assert_string_equal(n.missed_text, "app 99999\n");
@@ -104,19 +102,6 @@ TEST_ON(wal_that_was_told_with_promises_is_missed_until_it_arrives_or_is_given_u
     assert_string_equal(file_after(streams_at(svc->mark.lsn)), "");
 }
 
-TEST_ON(a_position_that_the_holders_own_renewals_never_reach_is_forgotten, struct core *k)
-{
-    const struct node_look own = streams_at(core_app(k)->mark.lsn);
-
-    fall_behind_on_promises(k);
-    now_us += 3600 * S;
-    assert_string_equal(file_after(own), "app 99999\n"); /* the primary may be dead */
-    n.services[APP].seen_us = n.leader_since_us = now_us;
-    assert_string_equal(file_after(own), "app 99999\n"); /* a new leader may commit an old renewal */
-    n.services[APP].seen_us = now_us += 61 * S;
-    assert_string_equal(file_after(own), "");
-}
-
 TEST_ON(a_silence_is_kept_only_as_far_as_the_primary_has_written, struct core *k)
 {
     struct node_look idle = streams_at(core_app(k)->mark.lsn);
@@ -126,5 +111,12 @@ TEST_ON(a_silence_is_kept_only_as_far_as_the_primary_has_written, struct core *k
     assert_string_equal(file_after((struct node_look){ .opinion.streaming = true, .unnoticed_us = 8 * S }), "app 3\n");
     assert_string_equal(file_after((struct node_look){ .opinion.streaming = true, .unnoticed_us = 5 * S }), "");
     idle.unnoticed_us = 8 * S;
+    assert_string_equal(file_after(idle), "");
+    /* Another node hands the renewals on, so they repeat an old position. Only requests to this node tell a new one. */
+    assert_accepted(core_heard(k, NODE_A, false) && core_renew(k, true), k);
+    core_app(k)->written_ms = core_app(k)->renewed_ms;
+    assert_string_equal(file_after(idle), "app 3\n");
+    n.services[APP].promised = PROMISE_LEADER_KNOWN;
+    n.services[APP].promised_us = now_us;
     assert_string_equal(file_after(idle), "");
 }
