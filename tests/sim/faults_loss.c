@@ -54,7 +54,7 @@ static void let_some_wal_through(struct server *s)
     if (s->running && s->in_recovery && !s->severed && !s->process.paused && s->upstream == primary->site &&
         s->wal.timeline == primary->wal.timeline && s->wal.lsn < primary->wal.lsn) {
         sim_note(s->world->sim, "server %u of service %u gets a little WAL", s->site, s->service->number);
-        s->got_late_wal = true;
+        s->got_late_wal = s->got_late_wal || primary->firewalled;
         s->streamed_lsn = ++s->wal.lsn;
         s->streamed_us = server_now_us(s);
     }

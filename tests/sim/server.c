@@ -8,6 +8,7 @@
 #define WRITE_EVERY_US (20 * SIM_US_PER_MS) /* at most, of one service; of many the time is shared */
 #define WRITE_EVERY_MAX_US (500 * SIM_US_PER_MS)
 #define WAL_EVERY_US (40 * SIM_US_PER_MS)
+#define GUARD_LOOKS_US (1100 * SIM_US_PER_MS) /* a second after the `open` that follows a status */
 #define REPLAY_MAX_US (700 * SIM_US_PER_MS)
 
 void server_init(struct server *s, struct world_service *service, site_id site, unsigned host)
@@ -87,7 +88,7 @@ static void note_lsn(struct server *s)
 
 uint64_t server_tell_lsn(struct server *s)
 {
-    uint64_t told = s->world->sim->now_us - s->noted_us < SIM_US_PER_S ? s->noted_lsn : s->wal.lsn;
+    uint64_t told = s->world->sim->now_us - s->noted_us < GUARD_LOOKS_US ? s->noted_lsn : s->wal.lsn;
 
     if (s->noted_lsn == 0)
         return s->wal.lsn;
@@ -100,7 +101,7 @@ bool server_write(struct server *s)
     if (!server_passes(s) || s->disk_hangs || s->read_only)
         return false;
     world_on_write(s);
-    if (s->noted_lsn == 0 || s->world->sim->now_us - s->noted_us >= SIM_US_PER_S)
+    if (s->noted_lsn == 0 || s->world->sim->now_us - s->noted_us >= GUARD_LOOKS_US)
         note_lsn(s);
     s->wal.lsn++;
     if (!s->partner.required)

@@ -60,7 +60,7 @@ struct server {
     bool replaying;         /* a primary that has just started: it is in recovery, too, and ends that by itself */
     struct wal promoted_at; /* where this life has left recovery by a promotion; zeros: it has not */
     bool was_unread;        /* it has kept the probes out while it was starved of WAL */
-    bool got_late_wal;      /* likewise, it has got a little of what it lacked */
+    bool got_late_wal;      /* while starved, and without canaries of its node, it has got a little WAL */
     bool lagging;           /* hears how far the primary is, and receives nothing of it */
     bool disk_hangs;        /* it answers reads, and its guard answers; it writes and receives nothing */
     bool replay_stalls;     /* it receives WAL, and its reads show none of it */
