@@ -4,6 +4,7 @@
 
 #include "action/action.h"
 #include "base/text.h"
+#include "core/standby.h"
 #include "io/clock.h"
 
 #include <inttypes.h>
@@ -342,6 +343,16 @@ void api_judge_other_standbys(const struct state *s, const struct service *svc, 
                      site);
             out->health = API_WARNING;
             api_way_out(out, "start coordd at %s, or take that site out of the service's sites", site);
+            return;
+        }
+        /* It has missed all since the old primary stopped, so it may cease to be ready at the next renewal. */
+        if (view->left_behind && !view->behind && !standby_receives(s, svc, svc->config.sites[i].site)) {
+            text_add(out->summary, sizeof out->summary, "; but %s does not stream from the new primary yet", site);
+            out->health = API_WARNING;
+            api_way_out(
+                out,
+                "with rejoin: in its node's file, wait some seconds; else point %s at the primary (docs/rejoin.md)",
+                site);
             return;
         }
         if (!view->behind)

@@ -4,6 +4,7 @@
 #include "node/node_parts.h"
 #include "tests/sim/faults_internal.h"
 #include "tests/sim/scenario.h"
+#include "tests/sim/status_check.h"
 
 #define CASES 3
 #define TOO_LONG_US (15 * SIM_US_PER_S)
@@ -408,6 +409,27 @@ TEST(a_primary_that_was_made_a_standby_of_a_third_server_follows_its_successor)
             sim_fail(w->sim, "the primary is site %u, and site 0 follows site %u", service(w)->primary, old->upstream);
         end(w);
     }
+}
+
+TEST(status_is_not_ok_while_a_standby_does_not_follow_the_new_primary)
+{
+    struct world_options options = world_options_default();
+    struct api_judgement said;
+    struct world *w;
+
+    options.data_sites = 3;
+    options.node_count = 5;
+    options.no_rejoin = true;
+    w = boot(create_with(1, &options));
+    server_kill(&service(w)->servers[0]);
+    service(w)->servers[0].switched_off = true;
+    world_run(w, 3 * SIM_US_PER_S);
+    server_rebuild(&service(w)->servers[0], &service(w)->servers[1]);
+    world_run(w, 4 * SIM_US_PER_S);
+    said = status_at(w->nodes[1], 0);
+    assert_says(said.summary, "site-c does not stream from the new primary yet");
+    assert_int_equal(said.health, API_WARNING);
+    end(w);
 }
 
 enum glass_end { CRASHES, CRASHES_WITH_ITS_NODE, RESTARTS_WHOLE, RENEWS, GLASS_ENDS };
