@@ -109,7 +109,7 @@ class HoldingTest(unittest.TestCase):
         server.must_open()
         for table in ("t1", "t2"):
             for _ in range(3):
-                server.sql("VACUUM FREEZE")
+                server.sql("VACUUM (FREEZE, TRUNCATE false)")  # a client that shortens a table commits
                 server.sql("CHECKPOINT")
                 self.assertEqual(self.holds(server), before)
             begun = lsn(server.sql("SELECT pg_current_wal_insert_lsn()")[0][0])
