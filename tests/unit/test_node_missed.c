@@ -102,6 +102,25 @@ TEST_ON(wal_that_was_told_with_promises_is_missed_until_it_arrives_or_is_given_u
     assert_string_equal(file_after(streams_at(svc->mark.lsn)), "");
 }
 
+TEST_ON(a_partner_lacks_nothing_that_was_acknowledged, struct core *k)
+{
+    fall_behind_on_promises(k);
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    assert_string_equal(file_after(streams_at(core_app(k)->mark.lsn)), "");
+}
+
+/* No renewal needs to show those writes. */
+TEST_ON(all_of_a_silence_is_kept_while_the_primary_writes_without_a_lease, struct core *k)
+{
+    struct node_look own = streams_at(core_app(k)->mark.lsn);
+
+    assert_accepted(core_renew(k, false), k);
+    start_with(k, "");
+    now_us += 5 * S;
+    own.unnoticed_us = 8 * S;
+    assert_string_equal(file_after(own), "app 8\n");
+}
+
 TEST_ON(a_silence_is_kept_only_as_far_as_the_primary_has_written, struct core *k)
 {
     struct node_look idle = streams_at(core_app(k)->mark.lsn);
