@@ -799,7 +799,7 @@ components:
         address: { type: [ string, "null" ], description: "what DNS points at" }
         postgres: { type: string, description: "host:port" }
         ready: { type: boolean, description: "as a target: a standby that can take over, within the lag that the policy allows" }
-        obstacle: { type: [string, "null"], description: "why its server could not take over: as the node beside it sees it, or because that node is silent" }
+        obstacle: { type: [string, "null"], description: "why its server could not take over: as the node beside it sees it, by the writes that it may have missed, or because that node is silent" }
         streaming: { type: boolean }
         lag_ms: { type: [ integer, "null" ], description: "of a standby, as this node last saw both servers: how old is what it lacks; null: not known here" }
         lag_bytes: { type: [ integer, "null" ], description: "likewise: WAL that it had not received" }

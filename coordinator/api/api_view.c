@@ -315,7 +315,8 @@ static struct json_t *view_site(const struct api *api, service_id service, const
                   : silent                         ? "its coordinator is silent" /* what it said last is old */
                   : own->obstacle != OBSTACLE_NONE ? obstacle_why(own->obstacle)
                   : own->word != OPINION_UP        ? "its server has not answered"
-                                                   : NULL);
+                  : own->missed && config->site != svc->primary ? "it may have missed too many writes"
+                                                                : NULL);
     json_put_bool(o, "streaming", own->streaming);
     api_put_known(o, "lag_ms", lag_known, lag.ms);
     api_put_known(o, "lag_bytes", lag_known, (int64_t)lag.bytes);

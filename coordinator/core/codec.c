@@ -262,13 +262,24 @@ void codec_sites(struct codec *c, struct site sites[SITES_MAX])
         codec_text(c, sites[i].name, sizeof(sites[i].name));
 }
 
+static void codec_readiness(struct codec *c, struct opinion *o)
+{
+    uint8_t bits = (o->ready ? 1 : 0) | (o->missed ? 2 : 0);
+
+    codec_mask8(c, &bits, 2);
+    if (c->reading) {
+        o->ready = (bits & 1) != 0;
+        o->missed = (bits & 2) != 0;
+    }
+}
+
 void codec_opinion(struct codec *c, struct opinion *o)
 {
     CODEC_ENUM(c, &o->word, OPINION_WORD_COUNT);
     CODEC_ENUM(c, &o->role, ROLE_COUNT);
     codec_mask8(c, &o->kinds_failed, EVIDENCE_KIND_COUNT);
     codec_mask8(c, &o->kinds_up, EVIDENCE_KIND_COUNT);
-    codec_bool(c, &o->ready);
+    codec_readiness(c, o);
     codec_bool(c, &o->streaming);
     CODEC_ENUM(c, &o->canary, CANARY_COUNT);
     CODEC_ENUM(c, &o->obstacle, OBSTACLE_COUNT);

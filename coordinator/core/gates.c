@@ -295,6 +295,8 @@ static bool target_is_not_ready(const struct question *q)
                 q->s->now_ms - svc->views[q->target].unreceived_ms, svc->config.max_lag_ms);
     else if (standby_restore_is_recent(svc))
         because(q, PHRASE_BEFORE_RESTORE, "%s", target_name(q));
+    else if (target_opinion(q->s, svc, q->target)->missed)
+        because(q, PHRASE_MISSED, "%s\t%" PRIu32, target_name(q), svc->config.max_lag_ms);
     else
         because(q,
                 lost                                              ? PHRASE_LAGGED_AT_LOSS

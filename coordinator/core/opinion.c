@@ -20,9 +20,10 @@ void evidence_text(uint8_t kinds, char *out, size_t capacity_bytes)
 bool opinion_equal(const struct opinion *a, const struct opinion *b)
 {
     return a->word == b->word && a->role == b->role && a->kinds_failed == b->kinds_failed &&
-           a->kinds_up == b->kinds_up && a->ready == b->ready && a->streaming == b->streaming &&
-           a->canary == b->canary && a->obstacle == b->obstacle && a->glass_timeline == b->glass_timeline &&
-           a->later_timeline == b->later_timeline && a->later_epoch == b->later_epoch;
+           a->kinds_up == b->kinds_up && a->ready == b->ready && a->missed == b->missed &&
+           a->streaming == b->streaming && a->canary == b->canary && a->obstacle == b->obstacle &&
+           a->glass_timeline == b->glass_timeline && a->later_timeline == b->later_timeline &&
+           a->later_epoch == b->later_epoch;
 }
 
 bool opinion_fails(const struct opinion *o)

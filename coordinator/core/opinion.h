@@ -66,6 +66,7 @@ struct opinion {
     /* A standby that, by this observer's own canary, lagged no more than the policy allows when it was last measured. This outlasts a failure of the server,
      * since nothing can be measured once the primary is dead. standby_ready() has the whole answer. */
     bool ready;
+    bool missed;            /* for people: it is not ready by the count of the node beside it (node/node_missed.c) */
     bool streaming;         /* its WAL receiver is connected, and something arrived lately */
     enum canary canary;     /* a refusal is no evidence of a failure, but people are told of it (core/outage) */
     enum obstacle obstacle; /* only the node beside the server knows it */

@@ -63,7 +63,7 @@ static void visit_proof(struct codec *c, struct proof *p)
 static bool opinion_is_set(const struct opinion *o)
 {
     return o->word != OPINION_UNKNOWN || o->role != ROLE_UNKNOWN || o->kinds_failed != 0 || o->kinds_up != 0 ||
-           o->ready || o->streaming || o->canary != CANARY_UNKNOWN || o->obstacle != OBSTACLE_UNKNOWN ||
+           o->ready || o->missed || o->streaming || o->canary != CANARY_UNKNOWN || o->obstacle != OBSTACLE_UNKNOWN ||
            o->glass_timeline != 0 || o->later_timeline != 0 || o->later_epoch != 0;
 }
 

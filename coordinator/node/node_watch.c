@@ -110,8 +110,8 @@ void node_look_changed(struct node *n, service_id service, site_id site)
             now.opinion.later_timeline = n->holder.services[service].timeline;
         }
         node_missed_count(n, service, &now);
-        if (node_missed_too_much(n, service))
-            now.opinion.ready = false;
+        now.opinion.missed = node_missed_too_much(n, service);
+        now.opinion.ready = now.opinion.ready && !now.opinion.missed;
     }
     if (n->services[service].reporting[site])
         return;

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define PADDING_MEMBER 2
-#define PADDING_OPINION 4
+#define PADDING_OPINION 3
 #define PADDING_ENFORCEMENT (7 + 3 + 7 + 4)
 #define PADDING_POSITION 10
 #define PADDING_LEASE (3 + 4 + PADDING_ENFORCEMENT + 6)

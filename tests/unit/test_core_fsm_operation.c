@@ -44,6 +44,22 @@ TEST_ON(a_gate_that_says_no_is_named_with_its_reason, struct core *k)
     assert_int_equal(core_operation(k)->overrides, BIT(GATE_READY));
 }
 
+/* No replay ends that, so nobody must be told to wait for it. */
+TEST_ON(a_count_of_missed_writes_is_not_called_a_lag, struct core *k)
+{
+    core_command(k, COMMAND_OPINION)->opinion = (struct command_opinion){
+        .node = NODE_B,
+        .service = APP,
+        .site = B,
+        .config_version = k->state.config_version,
+        .opinion = { .word = OPINION_UP, .role = ROLE_STANDBY, .missed = true, .obstacle = OBSTACLE_NONE }
+    };
+    assert_accepted(core_apply(k), k);
+    core_lose_a(k);
+    assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_expect_reason(k, "site-b may have missed more than 10 s of writes; that stands until it streams");
+}
+
 TEST_ON(a_gate_that_cannot_be_forced_says_so, struct core *k)
 {
     core_app(k)->armed = false;
