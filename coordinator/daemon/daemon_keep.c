@@ -29,7 +29,7 @@ void daemon_keep_open(struct daemon *d)
         .fix = "look at the disk of data_dir: without this file, a restart forgets what a standby has missed"
     };
     text_set(d->missed.path, sizeof d->missed.path, "%s/node/missed", d->config->data_dir);
-    kept_text_load(&d->missed, sizeof d->node.missed_text);
+    node_missed_loaded(&d->node, kept_text_load(&d->missed, sizeof d->node.missed_text));
     d->kept = (struct kept_states){ .loop = &d->loop, .data_dir = d->config->data_dir };
     d->reports = (struct kept_reports){
         .loop = &d->loop, .data_dir = d->config->data_dir, .make = make_report, .state = state_to_report, .ctx = d

@@ -16,7 +16,7 @@ void address_book_open(struct address_book *book, uv_loop_t *loop, const char *p
         .fix = "look at the disk of data_dir: without this file, a node that starts needs its resolvers"
     };
     text_set(book->file.path, sizeof book->file.path, "%s", path);
-    kept_text_load(&book->file, sizeof book->text);
+    (void)kept_text_load(&book->file, sizeof book->text); /* what is lost will be resolved again */
 }
 
 /* Where the name's line begins; at the NUL if it has none. */

@@ -21,17 +21,18 @@ static void say_failure(struct kept_text *kept, const struct error *err)
     kept->failing = err->status != STATUS_OK;
 }
 
-void kept_text_load(struct kept_text *kept, size_t capacity_bytes)
+bool kept_text_load(struct kept_text *kept, size_t capacity_bytes)
 {
     struct error err = ERROR_NONE;
-    size_t length = 0;
+    size_t file_bytes = 0, length;
 
-    if (disk_file_read(kept->path, kept->text, capacity_bytes - 1, &length, &err) != STATUS_NOT_FOUND)
+    if (disk_file_read(kept->path, kept->text, capacity_bytes - 1, &file_bytes, &err) != STATUS_NOT_FOUND)
         say_failure(kept, &err);
-    length = err.status == STATUS_OK ? strnlen(kept->text, length) : 0;
+    length = strnlen(kept->text, file_bytes);
     while (length > 0 && kept->text[length - 1] != '\n')
         length--;
     kept->text[length] = '\0';
+    return !kept->failing && length == file_bytes;
 }
 
 static void write_copy(uv_work_t *work)

@@ -16,8 +16,9 @@ struct kept_text {
     bool failing;
 };
 
-/* Fills `text` with the file's complete lines. A file that cannot be read is logged, and counts as empty. Blocks: call it only at the start. */
-void kept_text_load(struct kept_text *kept, size_t capacity_bytes);
+/* Fills `text` with the file's complete lines. False if it holds more than those, or cannot be read, which is logged. A file that is not there is empty.
+ * Blocks: call it only at the start. */
+bool kept_text_load(struct kept_text *kept, size_t capacity_bytes);
 /* Writes the file, later, if `text` has `changed` or the last write has failed. */
 void kept_text_save(struct kept_text *kept, bool changed);
 

@@ -253,6 +253,8 @@ void node_set_beat(struct node *n, uint32_t beat_ms); /* from now on node_beat()
 /* Member `by` says that a forced recovery has begun a new generation; 0: none does. The nodes of the old one may have a majority again, and would open
  * a second primary. So this node does not act meanwhile. It still runs Raft, so that a person can remove a member that is wrong. */
 void node_superseded(struct node *n, node_id by);
+/* Call once `missed_text` has been read from the disk. If it is damaged, or not `whole`, every standby here counts as having missed too much. */
+void node_missed_loaded(struct node *n, bool whole);
 /* Call after each beat. Brings `missed_text` up to date; true if it has changed. */
 bool node_missed_note(struct node *n);
 /* The probes' opinion of one site has changed. */

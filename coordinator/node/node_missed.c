@@ -177,6 +177,40 @@ void node_missed_count(struct node *n, service_id service, const struct node_loo
 
 /* --- across a restart --- */
 
+#define EVERY_SERVICE "*"
+
+/* A witness has no count, and nothing would ever end one. */
+static bool has_server_here(const struct node *n, service_id service)
+{
+    return service_config_site(&n->state->services[service].config, node_site(n)) != NULL;
+}
+
+static bool is_sound(const char *line)
+{
+    size_t name_bytes = strcspn(line, " \n");
+    size_t digits = line[name_bytes] == ' ' ? strspn(line + name_bytes + 1, "0123456789") : 0;
+
+    return name_bytes > 0 && digits > 0 && line[name_bytes + 1 + digits] == '\n';
+}
+
+void node_missed_loaded(struct node *n, bool whole)
+{
+    for (const char *line = n->missed_text; whole && *line != '\0'; line = strchr(line, '\n') + 1)
+        whole = is_sound(line);
+    if (whole)
+        return;
+    text_set(n->missed_text, sizeof n->missed_text, EVERY_SERVICE " %u\n", TOO_MUCH_S);
+    log_event(
+        LOG_LEVEL_WARNING, "missed_damaged", "reason=%s fix=%s",
+        "node/missed cannot be used, so no standby here is ready until it streams and this node has measured its lag",
+        "look at the disk of data_dir");
+}
+
+static bool names(const char *line, const char *name)
+{
+    return strncmp(line, name, strlen(name)) == 0 && line[strlen(name)] == ' ';
+}
+
 static void say_recalled(const struct node_service *seen)
 {
     char missed[32] = "more than max_lag_seconds";
@@ -191,15 +225,15 @@ static void say_recalled(const struct node_service *seen)
 void node_missed_recall(struct node *n, service_id service)
 {
     struct node_service *seen = &n->services[service];
-    size_t length = strlen(seen->name);
 
     for (const char *line = n->missed_text; *line != '\0'; line = strchr(line, '\n') + 1) {
-        if (strncmp(line, seen->name, length) == 0 && line[length] == ' ') {
-            unsigned long seconds = strtoul(line + length, NULL, 10);
+        if (names(line, seen->name) || names(line, EVERY_SERVICE)) {
+            unsigned long seconds = strtoul(strchr(line, ' '), NULL, 10);
 
             seen->kept_s = seconds < TOO_MUCH_S ? (uint32_t)seconds : TOO_MUCH_S;
             seen->blind_us = seen->kept_s * INT64_C(1000000);
-            say_recalled(seen);
+            if (names(line, seen->name))
+                say_recalled(seen);
         }
     }
 }
@@ -211,9 +245,9 @@ bool node_missed_note(struct node *n)
     if (!node_acts(n))
         return false; /* an old state may lack services */
     text[0] = '\0';
-    for (const struct node_service *seen = n->services; seen < n->services + n->state->service_end; seen++)
-        if (seen->kept_s != 0)
-            text_add(text, sizeof text, "%s %" PRIu32 "\n", seen->name, seen->kept_s);
+    for (unsigned i = 0; i < n->state->service_end; i++)
+        if (n->services[i].kept_s != 0 && has_server_here(n, (service_id)i))
+            text_add(text, sizeof text, "%s %" PRIu32 "\n", n->services[i].name, n->services[i].kept_s);
     if (text_equal(text, n->missed_text))
         return false;
     text_set(n->missed_text, sizeof n->missed_text, "%s", text);

@@ -308,7 +308,31 @@ def a_standby_that_missed_what_was_written_on_promises_is_not_promoted(stage: St
     for node in [lab.node("b1"), *witnesses]:
         node.start()
     lab.until(lambda: witnesses[0].service()["lease"]["state"] == "expired", 60, "the end of the lease")
-    stage.await_health("critical", "the service is not moved")
+    lab.node("b1").await_log("event=missed_recalled")
+    stage.await_health("critical", "site-b may have missed more than 10 s of writes")
+    stage.expect(lab.server("site-b").in_recovery() and not stage.operations(), "no failover has started")
+
+
+@scenario(suite="on-call")
+def a_count_of_missed_writes_that_cannot_be_read_is_not_taken_for_zero(stage: Stage) -> None:
+    """While the primary runs, the doubt ends by itself. Without the primary it takes a person."""
+    lab = stage.lab
+    node = lab.node("b1")
+    file = Path(node.directory) / "coord/node/missed"
+    node.kill()
+    file.mkdir()
+    node.start()
+    for event in ("missed_not_kept", "missed_damaged"):
+        node.await_log(f"event={event}")
+    stage.await_health("ok", "")
+    node.kill()
+    lab.a.kill()
+    file.rmdir()
+    file.write_bytes(bytes(10))  # as a file system leaves it that has lost the block
+    node.start()
+    stage.await_health("critical", "site-b may have missed more than 10 s of writes")
+    standby = next(site for site in lab.node("c1").service()["sites"] if site["site"] == "site-b")
+    stage.expect(standby["obstacle"] == "it may have missed too many writes", "the table of sites says so too")
     stage.expect(lab.server("site-b").in_recovery() and not stage.operations(), "no failover has started")
 
 

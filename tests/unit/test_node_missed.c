@@ -28,6 +28,7 @@ static void start_with(struct core *k, const char *file)
     n.services[APP] = (struct node_service){ .name = "app", .seen_us = now_us };
     core_app(k)->written_ms = core_app(k)->renewed_ms;
     text_set(n.missed_text, sizeof n.missed_text, "%s", file);
+    node_missed_loaded(&n, true);
     node_missed_recall(&n, APP);
 }
 
@@ -40,10 +41,28 @@ static const char *file_after(struct node_look own)
 
 TEST_ON(only_the_services_own_line_counts, struct core *k)
 {
-    start_with(k, "ap 99999\n\napple 99999\napp 7\n");
+    start_with(k, "ap 99999\napple 99999\napp 7\n");
     assert_int_equal(n.services[APP].blind_us, 7 * S);
     start_with(k, "app 99999999999999999999999\n");
     assert_true(node_missed_too_much(&n, APP));
+}
+
+TEST_ON(a_damaged_line_may_have_been_of_any_service, struct core *k)
+{
+    static const char *const damaged[] = { "\n", " 1\n", "app\n", "app \n", "app -1\n", "app 1x\n", "app 1\nother\n" };
+
+    for (size_t i = 0; i < sizeof damaged / sizeof damaged[0]; i++) {
+        start_with(k, damaged[i]);
+        assert_string_equal(file_after((struct node_look){ 0 }), "app 99999\n");
+    }
+}
+
+TEST_ON(a_node_without_a_server_of_the_service_keeps_no_count, struct core *k)
+{
+    start_with(k, "app 7\n");
+    n.config = (struct node_setup){ .self = NODE_C, .site = "site-c" };
+    assert_true(node_missed_note(&n));
+    assert_string_equal(n.missed_text, "");
 }
 
 TEST_ON(a_stream_ends_the_old_count_only_once_its_lag_is_measured, struct core *k)
