@@ -256,10 +256,10 @@ alone() {
 }
 
 # Prints "TIMELINE BEGIN END" for each of this server's timelines since its history parted from the new primary's. END is "-" for the last timeline.
-branch() {
+branch() { # HISTORY of the new primary
     local own
     own=$(control "$data" "Latest checkpoint's TimeLineID")
-    { by_replication "TIMELINE_HISTORY $timeline" | sed '1s/^[^ ]* //; s/^/new /'
+    { sed '1s/^[^ ]* //; s/^/new /' <<<"$1"
       echo "new $timeline -"
       sed 's/^/old /' "$data/pg_wal/$(printf %08X $own).history" 2>/dev/null || true
       echo "old $own -"; } | awk '
@@ -274,6 +274,12 @@ branch() {
             begin = number(ends[line[common]]) < number(end[common]) ? ends[line[common]] : end[common]
             for (i = common; i <= count; i++) { if (begin != end[i]) print line[i], begin, end[i]; begin = end[i] }
         }'
+}
+
+find_parts() {
+    local history=''
+    [ "$timeline" = 1 ] || history=$(by_replication "TIMELINE_HISTORY $timeline") || fail "the new primary does not answer any more"
+    mapfile -t parts < <(branch "$history")
 }
 
 # pg_waldump takes the size of a segment from the first one that its directory lists, and gives up if that one was made ahead and holds only zeros.
@@ -367,7 +373,7 @@ was_ended_in_order() {
 has_nothing_of_its_own() {
     local begin last size name offset ours
     was_ended_in_order || return 1
-    mapfile -t parts < <(branch)
+    find_parts
     read -r _ begin _ <<<"${parts[0]:-}"
     last=$(control "$data" 'Latest checkpoint location')
     [[ ${#parts[@]} -eq 1 && $begin = */* ]] && [ "$(number "$last")" -lt "$(number "$begin")" ] || return 1
@@ -500,7 +506,7 @@ still_prepared() {
 
 save_tail() {
     local line begin end part last doubt=
-    mapfile -t parts < <(branch)
+    find_parts
     [ "${parts[0]:-none}" != none ] || fail "its history and the new primary's have nothing in common, or use one number for two timelines"
     read -r line begin _ <<<"${parts[0]}"
     save=$lost/timeline-$line-from-${begin/\//-}
@@ -677,6 +683,7 @@ only_links_are_in_the_way() { # PLAN
 move_aside() {
     spare_broken_glass
     mv -T --backup=numbered "$data" "$written" # an earlier rejoin that a person completed has left its directory there
+    sync "$begun" "$(dirname "$data")"        # or a power cut could bring a half rewound server back to DATA_DIR
     [[ -e $written/postmaster.pid || $(last_start "$written") != "$stopped_start" ]] || return 0
     mv -T "$written" "$data"
     fail "somebody has started the old server again meanwhile"
@@ -709,14 +716,19 @@ rewind_keeping_wal() {
     rm -r "$begun/wal"
 }
 
-# A standby needs the WAL since that checkpoint began, and since the two histories parted. pg_rewind checks neither.
-has_wal() {
-    local line=${parts[0]%% *} file
-    [ -f "$written/pg_wal/$(sed -n 's/^START WAL LOCATION.*(file \(.*\))/\1/p' "$written/backup_label")" ] || return 1
-    for file in "$written/pg_wal/"????????"$(fork_segment "$written")"; do
-        [[ ! -e $file || ${file##*/} < $(printf %08X "$line")z ]] || return 0 # of a later timeline
+# A standby needs all WAL from the start of that checkpoint up to where its slot takes over. pg_rewind checks none of it, and passes over a segment that the
+# new primary removes meanwhile.
+has_wal() { # POSITION from which the slot keeps WAL
+    local line fork size at end file
+    read -r line fork _ <<<"${parts[0]}"
+    size=$(control "$written" 'Bytes per WAL segment')
+    read -r at file < <(sed -n 's/^START WAL LOCATION: \(.*\) (file \(.*\))/\1 \2/p' "$written/backup_label")
+    [ -f "$written/pg_wal/$file" ] || return 1
+    at=$(($(number "$at") / size)) fork=$(($(number "$fork") / size)) end=$(($(number "$1") / size))
+    for (( ; at <= fork || at <= end; at++)); do
+        for file in "$written/pg_wal/"????????"$(segment $((at * size)) "$size")"; do :; done # the last has the highest timeline
+        [[ -e $file && ($at -lt $fork || ${file##*/} > $(printf %08X "$line")z) ]] || return 1
     done
-    return 1
 }
 
 copy_anew() { # from DIRECTORY, which stays until the copy streams
@@ -901,9 +913,11 @@ elif [ -d "$data" ]; then
         how=rewound
         if ! grep -q 'no rewind required' <<<"$plan"; then
             [ -z "$shared_place" ] || fail "the two servers have different tablespaces in $shared_place, and pg_rewind would break off: make a new copy"
+            slot_begins=$(at_primary "SELECT coalesce(min(restart_lsn), pg_current_wal_flush_lsn() - 1) FROM pg_replication_slots WHERE slot_name = '$slot'") ||
+                fail "the new primary does not answer any more"
             move_aside
             rewind_keeping_wal
-            if has_wal; then
+            if has_wal "$slot_begins"; then
                 follow_primary "$written"
                 mv -T "$written" "$data"
             else

@@ -308,6 +308,7 @@ class RejoinTest(Pair):
         self.assertEqual(done.returncode, 0, done.stdout)
         with open(notes, encoding="utf-8") as file:
             before, after = file.read().split("REWIND")
+        self.assertTrue(before.endswith(f"{self.old.data}.rejoining\n{self.old.directory}\n"), "so is the move aside")
         for name in ("postgresql.auto.conf", "pg_hba.conf", "pg_log/incident.log"):
             self.assertIn(f"/settings.new/{name}\n", before)
             self.assertRegex(after, f"rejoining/(data|copy)/{name}\n")

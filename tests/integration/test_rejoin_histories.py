@@ -2,6 +2,7 @@
 import contextlib
 import glob
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -174,6 +175,26 @@ class HistoriesTest(Pair):
         self.part()
         done = self.rejoin(pg_rewind=f'{BIN}/pg_rewind "$@" || exit; [ "$4" = --dry-run ] || rm "$2"/pg_wal/*{fork[8:]}')
         self.assertRegex(done.stdout, "copied; it streams on timeline 2")
+
+    def test_it_is_copied_when_a_segment_behind_the_fork_is_gone(self):
+        """A checkpoint of the new primary removes it while pg_rewind fetches the ones before."""
+        self.part()
+        self.new.sql("SELECT pg_create_physical_replication_slot('until_the_rewind', true)")
+        for number in range(3):
+            self.new.sql("SELECT pg_switch_wal()")
+            self.new.sql("INSERT INTO orders VALUES (%s, 'new')", 4100 + number)
+        gone = sorted(name for name in os.listdir(f"{self.new.data}/pg_wal") if re.fullmatch("00000002.{16}", name))[1]
+        self.new.sql("CHECKPOINT")
+        self.new.sql("SELECT pg_drop_replication_slot('until_the_rewind')")
+        done = self.rejoin(pg_rewind=f'{BIN}/pg_rewind "$@" || exit; [ "$4" = --dry-run ] || rm "$2"/pg_wal/{gone}')
+        self.assertRegex(done.stdout, "copied; it streams on timeline 2")
+        self.assert_whole()
+
+    def test_a_lost_connection_is_not_taken_for_another_history(self):
+        self.part()
+        done = self.rejoin(psql=f'[[ $* != *TIMELINE_HISTORY* ]] || exit 2; exec {BIN}/psql "$@"')
+        self.assertIn("the new primary does not answer any more", done.stdout.splitlines()[-1])
+        self.assertIn("rewound; it streams on timeline 2", self.rejoin().stdout)
 
     def test_a_receiver_that_has_got_nothing_does_not_stream(self):
         """PostgreSQL calls it streaming from its login on, also in the moment before it hears that its WAL is gone. A FIFO makes that moment last."""
