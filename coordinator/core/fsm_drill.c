@@ -245,17 +245,27 @@ static void judge_wait_for_partner(const struct state *s, struct service *svc)
                                       closed_ms, svc->config.objective_ms);
 }
 
+/* The clients have been led there. The move lasts until its checkpoint and its steps at other sites have ended, too, which can take minutes. */
+static bool has_arrived(const struct service *svc)
+{
+    const struct drill *d = &svc->drill;
+
+    if (d->phase == DRILL_LEAVES)
+        return d->operation == svc->operation.id && operation_recovery_ms(&svc->operation) >= 0;
+    return (d->phase == DRILL_AWAY || d->phase == DRILL_RETURNS) && svc->primary == d->away;
+}
+
 /* The way out is judged by its own time. After it the other site must serve. */
 static void judge_stay(const struct state *s, struct service *svc)
 {
     struct drill *d = &svc->drill;
 
-    if ((d->phase != DRILL_AWAY && d->phase != DRILL_RETURNS) || svc->primary != d->away)
+    if (!has_arrived(svc))
         return;
     /* No outage begins in a pause. */
     if (outage_is_of_primary(svc, s->now_ms) ||
         (d->phase == DRILL_AWAY && !service_enforced(svc) && verdict_accuses_primary(svc)))
-        d->detail = phrase_of(PHRASE_OUTAGE_AWAY, "%s", state_site_name(s, d->away));
+        d->detail = phrase_of(PHRASE_OUTAGE_AWAY, "%s", state_site_name(s, svc->primary));
     else if (d->phase == DRILL_AWAY && s->now_ms - d->phase_ms >= SETTLE_MS && !phrase_given(&d->detail) &&
              verdict_application_fails(s, svc))
         d->detail = phrase_of(PHRASE_UNHEALTHY_AWAY, "%s", state_site_name(s, d->away));

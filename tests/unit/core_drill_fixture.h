@@ -62,11 +62,11 @@ static inline bool leader_does(struct core *k, enum command_kind kind)
     return core_apply(k);
 }
 
-/* All steps that are left succeed. */
-static inline void finish(struct core *k)
+/* All steps that are left succeed, except `open`. */
+static inline void finish_but(struct core *k, enum step open)
 {
     for (unsigned i = 0; i < core_operation(k)->run_count; i++)
-        if (core_operation(k)->runs[i].state == RUN_PENDING) {
+        if (core_operation(k)->runs[i].state == RUN_PENDING && core_operation(k)->runs[i].step != open) {
             struct command *c = core_command(k, COMMAND_STEP_ASSIGN);
 
             c->step_assign = (struct command_step_assign){ core_operation(k)->id, (uint8_t)i, 1,
@@ -82,12 +82,17 @@ static inline void finish(struct core *k)
                                                            .result.ok = true };
             assert_accepted(core_apply(k), k);
         }
+}
+
+static inline void finish(struct core *k)
+{
+    finish_but(k, STEP_COUNT);
     assert_int_equal(core_operation(k)->state, OPERATION_DONE);
     assert_accepted(core_renew(k, true), k);
 }
 
-/* The present switchover, to its end. */
-static inline void move(struct core *k, site_id from, site_id to)
+/* The present switchover, to its point of no return. */
+static inline void hand_over(struct core *k, site_id from, site_id to)
 {
     assert_accepted(core_prepare(k), k);
     assert_accepted(core_assign(k, STEP_FENCE, from), k);
@@ -95,6 +100,12 @@ static inline void move(struct core *k, site_id from, site_id to)
     assert_accepted(core_assign(k, STEP_RECEIVE, to), k);
     assert_accepted(core_done_at(k, STEP_RECEIVE, to, END), k);
     assert_accepted(core_promote(k, to), k);
+}
+
+/* The present switchover, to its end. */
+static inline void move(struct core *k, site_id from, site_id to)
+{
+    hand_over(k, from, to);
     finish(k);
 }
 

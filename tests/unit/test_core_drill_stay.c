@@ -15,6 +15,32 @@ TEST_ON(an_outage_at_the_other_site_fails_it, struct core *k)
     assert_says(phrase_say(drill(k)->detail).text, "an outage while it ran at site-b");
 }
 
+static void canaries_are(struct core *k, enum canary canary)
+{
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        core_app(k)->views[B].opinions[i].canary = canary;
+    for (unsigned seconds = 0; seconds < 40; seconds++)
+        assert_accepted(core_pass_in_log(k, 1000) && core_renew(k, true), k);
+}
+
+TEST_ON(also_one_that_is_over_before_the_checkpoint_of_the_move, struct core *k)
+{
+    assert_true(start(k) && leader_does(k, COMMAND_OPERATION_START));
+    hand_over(k, A, B);
+    finish_but(k, STEP_CHECKPOINT);
+    follow(k, B, A);
+    canaries_are(k, CANARY_WRITTEN);
+    assert_false(phrase_given(&drill(k)->detail));
+    canaries_are(k, CANARY_REFUSED);
+    assert_true(core_app(k)->outage.lasts);
+    canaries_are(k, CANARY_WRITTEN);
+    assert_true(!core_app(k)->outage.lasts && drill(k)->phase == DRILL_LEAVES);
+    finish(k);
+    come_home(k);
+    assert_int_equal(drill(k)->phase, DRILL_FAILED);
+    assert_says(phrase_say(drill(k)->detail).text, "an outage while it ran at site-b");
+}
+
 static void all_say(struct core *k, enum opinion_word word, uint8_t kinds_failed)
 {
     const node_id nodes[] = { NODE_A, NODE_B, NODE_C };
