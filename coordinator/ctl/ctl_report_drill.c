@@ -125,12 +125,31 @@ static void say_objectives(struct ctl_page *page, const struct json_t *record)
     ctl_page_table_end(page);
 }
 
+/* The node that last ran this step. NULL: none has. */
+static const char *last_node_of(const struct json_t *moves, enum step step)
+{
+    const char *node = NULL;
+
+    for (size_t i = 0; i < json_item_count(moves); i++) {
+        const struct json_t *steps = json_look(json_look(json_item(moves, i), "operation"), "steps");
+
+        for (size_t k = 0; k < json_item_count(steps); k++)
+            if (ctl_is(json_item(steps, k), "step", step_word(step)) &&
+                ctl_number(json_item(steps, k), "attempt", 0) > 0)
+                node = ctl_word(json_item(steps, k), "node");
+    }
+    return node;
+}
+
 /* Each step of the last teardown that was not done may have left something. */
 static void say_left(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *moves = json_look(record, "moves"), *steps = NULL;
+    const char *maker = last_node_of(moves, STEP_MAKE_CLONE), *dropper = last_node_of(moves, STEP_DROP_CLONE);
     char text[SENTENCE_MAX_BYTES] = "";
 
+    if (maker != NULL && dropper != NULL && !text_equal(maker, dropper))
+        text_set(text, sizeof text, "the clone, since the teardown ran on another host");
     for (size_t i = 0; i < json_item_count(moves); i++) {
         const struct json_t *operation = json_look(json_item(moves, i), "operation");
 

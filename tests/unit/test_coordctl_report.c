@@ -285,6 +285,21 @@ TEST(only_the_last_teardown_says_what_is_left_behind)
     assert_null(strstr(out, "what step first"));
 }
 
+#define CLONE_STEP(runbook, step, node)                                                                                \
+    "{\"operation\":{\"runbook\":\"" runbook "\",\"steps\":[{\"step\":\"" step                                         \
+    "\",\"state\":\"done\",\"attempt\":1,\"node\":\"" node "\"}]}}"
+#define DROPPED_BY(node)                                                                                               \
+    "{\"drill\":{\"mode\":\"isolated\"},\"moves\":[" CLONE_STEP("drill-isolated", "make_clone", "b1") "," CLONE_STEP(  \
+        "drill-teardown", "drop_clone", node) "]}"
+
+TEST(a_teardown_on_another_host_leaves_the_clone_behind)
+{
+    make_page(DROPPED_BY("b2"));
+    assert_says(out, "the clone, since the teardown ran on another host");
+    make_page(DROPPED_BY("b1"));
+    assert_null(strstr(out, "another host"));
+}
+
 TEST(a_gate_that_was_forced_on_the_way_home_is_a_deviation_of_the_drill)
 {
     make_page("{\"drill\":{\"mode\":\"switchover\"},\"moves\":[{\"operation\":{\"overrides\":[\"ready\"]}},{"
