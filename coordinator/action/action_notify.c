@@ -1,8 +1,10 @@
 /* notify: sends one message as a step of a plan. action/notifier sends the messages about an outage as a whole. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "action/action.h"
 #include "action/message.h"
+#include "base/crc32c.h"
 #include "base/text.h"
 #include "io/clock.h"
 
@@ -83,6 +85,14 @@ static void on_sent(void *ctx, struct message_result result, const struct error 
                     a->checks ? "answers; no message was sent" : "has taken the message");
 }
 
+/* A corrected message needs another id, or its receiver would drop it as a repetition. */
+static uint32_t fingerprint(const struct notify_keys *keys)
+{
+    uint32_t sum = crc32c(keys->resolves, keys->subject, strlen(keys->subject) + 1);
+
+    return crc32c(sum, keys->text, strlen(keys->text));
+}
+
 static void begin(struct attempt *a)
 {
     const struct notify_keys *keys = a->with;
@@ -98,7 +108,8 @@ static void begin(struct attempt *a)
     (void)text_fill(keys->subject, words, values, message.subject, sizeof message.subject, &err);
     text_set(message.service, sizeof message.service, "%s", a->config.name);
     text_set(message.incident, sizeof message.incident, "%s", message.subject);
-    text_set(message.id, sizeof message.id, "%s.%s.%s", operation, a->name, a->config.name);
+    text_set(message.id, sizeof message.id, "%s.%08" PRIx32 ".%s.%s", operation, fingerprint(keys), a->name,
+             a->config.name);
     if (service_config_step(&a->config, a->takeover)->at == AT_OTHERS) /* or receivers would drop all but one site's */
         text_add(message.id, sizeof message.id, ".%s", a->site_name);
     step_waits(a, "%s to take the message", keys->receiver.to);

@@ -10,7 +10,8 @@
 #include "io/json.h"
 
 #define SECRET_MAX_BYTES 600
-#define INCIDENTS_PER_PAGE 25 /* each carries all its updates, and the answer must fit */
+#define INCIDENTS_PER_PAGE 25 /* at first */
+#define FEWER_INCIDENTS 5     /* by this factor, if the answer does not fit */
 /* Statuspage takes 60 requests of a key in any minute (its API reference, "Rate Limiting"). */
 #define STATUSPAGE_REQUEST_MS 1000u
 #define THROTTLED_MS 5000u
@@ -25,6 +26,7 @@ struct message_sending {
     int64_t t0_us;
     uint32_t timeout_ms;
     unsigned page; /* of Statuspage's open incidents, from 1 */
+    unsigned per_page;
     unsigned requests;
     bool reads_again;
     bool cancelled;
@@ -181,7 +183,7 @@ static void ask_next_page(struct message_sending *m, http_cb then)
 {
     char path[80];
 
-    text_set(path, sizeof path, "/incidents/unresolved?page=%u&per_page=%d", ++m->page, INCIDENTS_PER_PAGE);
+    text_set(path, sizeof path, "/incidents/unresolved?page=%u&per_page=%u", ++m->page, m->per_page);
     ask(m, "GET", path, NULL, then);
 }
 
@@ -193,6 +195,21 @@ static void read_again(struct message_sending *m)
     m->reads_again = true;
     m->page = 0;
     ask_next_page(m, on_unresolved);
+}
+
+/* Each incident carries all its updates, so the list grows for as long as an outage lasts. */
+static void read_fewer(struct message_sending *m)
+{
+    m->per_page /= FEWER_INCIDENTS;
+    m->page = 0;
+    ask_next_page(m, on_unresolved);
+}
+
+static const char *why_unread(const struct message_sending *m, const struct http_response *response)
+{
+    return m->cancelled         ? "canceled"
+           : response->body_cut ? "one of its open incidents has too many updates to be read: resolve that one by hand"
+                                : "its list of incidents is no JSON";
 }
 
 /* Statuspage has no deduplication key, so the open incident is found by its title. */
@@ -207,6 +224,10 @@ static void on_unresolved(void *ctx, const struct http_response *response, const
         on_answer(m, response, err);
         return;
     }
+    if (response->body_cut && m->per_page > 1 && !m->cancelled) {
+        read_fewer(m);
+        return;
+    }
     list = json_read(response->body, response->body_bytes, NULL);
     for (size_t i = 0; i < json_item_count(list); i++) {
         const char *name = json_look_text(json_item(list, i), "name");
@@ -215,10 +236,10 @@ static void on_unresolved(void *ctx, const struct http_response *response, const
             id = json_look_text(json_item(list, i), "id");
     }
     if (list == NULL || m->cancelled)
-        error_set(&failed, STATUS_FAILED, "%s", m->cancelled ? "canceled" : "its list of incidents is no JSON");
+        error_set(&failed, STATUS_FAILED, "%s", why_unread(m, response));
     if (failed.status != STATUS_OK || m->message.only_checks)
         on_answer(m, response, error_or_null(&failed));
-    else if (id == NULL && json_item_count(list) == INCIDENTS_PER_PAGE)
+    else if (id == NULL && json_item_count(list) == m->per_page)
         ask_next_page(m, on_unresolved);
     else if (id == NULL && m->message.resolves && m->page > 1 && !m->reads_again)
         read_again(m);
@@ -286,9 +307,13 @@ struct message_sending *message_begin(struct http_client *http, const struct all
 {
     struct message_sending *m = step_memory(sizeof *m);
 
-    *m = (struct message_sending){
-        .message = *message, .client = http, .t0_us = clock_now_us(), .timeout_ms = timeout_ms, .done = done, .ctx = ctx
-    };
+    *m = (struct message_sending){ .message = *message,
+                                   .client = http,
+                                   .t0_us = clock_now_us(),
+                                   .timeout_ms = timeout_ms,
+                                   .per_page = INCIDENTS_PER_PAGE,
+                                   .done = done,
+                                   .ctx = ctx };
     if (read_secret(m, allowed, err) != STATUS_OK) {
         destroy(m);
         return NULL;

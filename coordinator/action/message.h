@@ -12,7 +12,7 @@
 struct message {
     struct receiver receiver;
     char service[NAME_MAX_BYTES];
-    char id[120];       /* the same when the message is sent again */
+    char id[130];       /* the same when the message is sent again */
     char incident[200]; /* title; messages with the same title form one incident until it is resolved */
     bool resolves;
     bool only_checks;  /* send nothing: only reach the receiver, and log in to mail or Statuspage */

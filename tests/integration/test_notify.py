@@ -174,6 +174,22 @@ class Notify(unittest.TestCase):
         self.assertTrue(self.do(there.secret("statuspage"), kind="statuspage", subject="Breach 25", resolves=True)[0])
         self.assertEqual(there.incidents[25]["status"], "resolved")
 
+    def test_incidents_with_many_updates_are_read_in_smaller_pages(self) -> None:
+        there = self.receivers()
+        updates = [{"body": "still down " * 80}] * 70  # five such incidents do not fit in one answer
+        there.incidents += [{"id": str(number), "name": f"Breach {number}", "status": "identified", "incident_updates": updates} for number in range(7)]
+        self.assertTrue(self.do(there.secret("statuspage"), kind="statuspage", subject="Breach 6", resolves=True)[0])
+        self.assertEqual([one["status"] for one in there.incidents], ["identified"] * 6 + ["resolved"])
+        there.incidents[0]["incident_updates"] = updates * 5
+        self.assertIn("too many updates to be read: resolve that one by hand", self.do(there.secret("statuspage"), kind="statuspage", subject="Breach 5")[1])
+
+    def test_a_corrected_message_is_no_repetition(self) -> None:
+        there = self.receivers()
+        for keys in ({}, {}, {"text": "Sorry"}, {"subject": "Sorry"}, {"resolves": True}):
+            self.assertTrue(self.do(there.secret("webhook"), kind="webhook", **keys)[0])
+        ids = [message["id"] for message in there.signed]
+        self.assertEqual((ids[0], len(set(ids))), (ids[1], 4))
+
     def test_a_throttled_message_costs_no_attempt(self) -> None:
         there = self.receivers()
         there.throttles = 1
