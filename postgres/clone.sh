@@ -227,10 +227,14 @@ END
 kube() { "$kubectl" "--namespace=$space" --request-timeout=30s "$@"; }
 
 # `leak` reads lines in the format $traits and prints the first object that reaches beyond the namespace. Policies add up, so any other rule for egress is a way out.
-traits='{.kind}/{.metadata.name}|{.metadata.namespace}|{.spec.egress}|{..hostNetwork}{"\n"}'
+# The kubelet mounts volumes outside the pod's network, so no policy keeps a pod from the files that its manifest has inherited from production's.
+traits='{.kind}/{.metadata.name}|{.metadata.namespace}|{.spec.egress}|{..hostNetwork}|{..csi.driver}|{..csi.readOnly}|'
+traits+='{..hostPath.path}{..nfs.server}{..azureFile.shareName}{..azureDisk.diskURI}{..awsElasticBlockStore.volumeID}{..gcePersistentDisk.pdName}'
+traits+='{..cephfs.monitors}{..rbd.image}{..glusterfs.path}{..iscsi.iqn}{..fc.lun}{..flexVolume.driver}{"\n"}'
 leak() {
     awk -F'|' -v space="$space" '!why && NF {
         why = $2 != space ? "is outside " space : length($3) > 2 ? "has egress rules" : $4 ~ /true/ ? "has hostNetwork" : ""
+        if (!why && ($7 != "" || split($5, drivers, " ") > gsub(/true/, "", $6))) why = "has a volume that production may use, too"
         if ($1 == "NetworkPolicy/coord-clone") why = "would replace ours"
         if (why) print $1, why }'
 }
@@ -256,7 +260,7 @@ clear_pods() {
     [ -z "$manifests" ] || [ -n "$found" ] || kube delete --ignore-not-found "$manifests"
     SECONDS=0
     while true; do
-        found=$(kube get pods,persistentvolumeclaims -o name)
+        found=$(kube get pods,persistentvolumeclaims,jobs -o name)
         [ -n "$found" ] || break
         [ $SECONDS -lt "${COORD_PODS_END_S:-120}" ] || fail "$(wc -l <<<"$found") left in $space, first ${found%%$'\n'*}"
         sleep 1
@@ -315,10 +319,11 @@ fi
 [ "$order" != run ] || run_inside "${@:3}"
 [ "$order" != watch ] || { watch_room; exit; }
 [ "$order" = make ] || [ -d "$home" ] || [ -n "$(processes)" ] || { sync "${home%/*}/"; echo "nothing is left of it"; exit; }
-[ "$order" != make ] || { [ ! -L "$home" ] && ! mountpoint -q "$home"; } || fail "$home is a link or a mount point, and a drill removes it: name a directory below it"
+borrowed=$([ ! -L "$home" ] && ! mountpoint -q "$home" || echo yes)
+[[ $order != make || -z $borrowed ]] || fail "$home is a link or a mount point, and a drill removes it: name a directory below it"
 mkdir -p "$home"
 home=$(realpath "$home") copy=$home/data run=$home/run log=$home/log mark=$home/data/coord.clone
-foreign=$(find "$home" -mindepth 1 -maxdepth 1 ! -name data ! -name run ! -name log)
+foreign=$(find "$home" -mindepth 1 -maxdepth 1 ! -name data ! -name run ! \( -name log -type f \))
 [ -z "$foreign" ] || fail "$home is not for drills alone: ${foreign%%$'\n'*}"
 exec 9<"$home" # one at a time
 flock -n 9 || fail "another coord-clone is at work in $home"
@@ -335,9 +340,9 @@ make)
 drop)
     early=$(grep -sxF "$given_up" "$log") || true
     drop
-    rmdir "$home"
+    [ -n "$borrowed" ] || rmdir "$home" # the teardown also follows a `make` that was refused
     sync "${home%/*}/"
-    left=$(ls -d "$home" 2>/dev/null || true; processes)
+    left=$([ -n "$borrowed" ] || ls -d "$home" 2>/dev/null || true; processes)
     [ -z "$left" ] || fail "this is left: $left"
     echo "nothing is left of it${early:+; $early}"
     ;;

@@ -50,7 +50,8 @@ GETS = {
     "/api": {"kind": "APIVersions", "versions": ["v1"], "serverAddressByClientCIDRs": []},
     "/apis": {"kind": "APIGroupList", "apiVersion": "v1",
               "groups": [{"name": name, "versions": [{"groupVersion": f"{name}/v1", "version": "v1"}], "preferredVersion": {"groupVersion": f"{name}/v1", "version": "v1"}}
-                         for name in ("apps", "networking.k8s.io")]},
+                         for name in ("apps", "batch", "networking.k8s.io")]},
+    "/apis/batch/v1": resources("batch/v1", jobs="Job"),
     "/apis/networking.k8s.io/v1": resources("networking.k8s.io/v1", networkpolicies="NetworkPolicy"),
     "/api/v1": resources("v1", services="Service", configmaps="ConfigMap", secrets="Secret", pods="Pod", persistentvolumeclaims="PersistentVolumeClaim",
                          namespaces="Namespace"),

@@ -331,6 +331,16 @@ class CloneTest(unittest.TestCase):
         run_as_account("touch", os.path.join(self.home, "letter"))
         self.refuses("make", "not for drills alone")
         os.unlink(os.path.join(self.home, "letter"))
+        run_as_account("mkdir", os.path.join(self.home, "log"))  # of a server that once ran there
+        self.refuses("drop", "not for drills alone")
+        os.rmdir(os.path.join(self.home, "log"))
+
+    def test_the_teardown_leaves_the_target_of_a_link_that_make_has_refused(self):
+        run_as_account("mkdir", f"{self.home}.real")
+        run_as_account("ln", "-s", f"{self.home}.real", self.home)
+        self.clone("drop")
+        self.assertTrue(os.path.isdir(self.home))
+        os.remove(self.home)
 
 
 if __name__ == "__main__":

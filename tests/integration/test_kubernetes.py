@@ -29,6 +29,7 @@ spec:
 """
 POLICY = "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {{ name: {} }}\nspec: {{ podSelector: {{}}, egress: [ {{}} ] }}\n"
 POD = "apiVersion: v1\nkind: Pod\nmetadata: { name: stray }\nspec: { containers: [ { name: api, image: api } ] }\n"
+JOB = "apiVersion: batch/v1\nkind: Job\nmetadata: { name: test }\nspec: { suspend: true, template: { spec: { restartPolicy: Never, containers: [ { name: test, image: test } ] } } }\n"
 API, WORKER = ("finaiflow", "deployments", "api"), ("finaiflow", "deployments", "worker")
 
 
@@ -200,17 +201,31 @@ class Kubernetes(unittest.TestCase):
         with mock.patch.dict(os.environ, DRILL_DIR=str(self.host), **variables):
             return self.do(namespace="drill-app", apply="drill.yaml")
 
+    def clear_at_once(self) -> str:
+        return subprocess.run([BUILD / "coordinator/coord-clone", "clear", self.host, self.host / "kubectl", "drill-app"], capture_output=True, text=True, check=False,
+                              env={**os.environ, "HOME": str(self.host), "KUBECONFIG": str(self.host / "config"), "COORD_PODS_END_S": "0"}).stderr
+
     def test_a_drill_is_shut_in_until_its_last_pod_is_gone(self) -> None:
         policy = ("drill-app", "networkpolicies", "coord-clone")
         for _ in range(2):
             self.assertRegex(self.in_drill(POD)[1], "^drill.yaml applied")
-        said = subprocess.run([BUILD / "coordinator/coord-clone", "clear", self.host, self.host / "kubectl", "drill-app"], capture_output=True, text=True, check=False,
-                              env={**os.environ, "HOME": str(self.host), "KUBECONFIG": str(self.host / "config"), "COORD_PODS_END_S": "0"}).stderr
-        self.assertIn("1 left in drill-app, first pod/stray", said)
+        self.assertIn("1 left in drill-app, first pod/stray", self.clear_at_once())
         self.assertIsNotNone(self.cluster.get(*policy))
         self.assertIn("what an earlier drill has left", self.in_drill(POD, clone="second")[1])
         self.assertEqual(self.in_drill(POD, DRILL_TEARDOWN="1"), (True, "its objects are deleted, and drill-app has no pods"))
         self.assertEqual([self.cluster.get(*policy), self.cluster.get("drill-app", "pods", "stray")], [None, None])
+
+    def test_a_job_without_a_pod_keeps_the_next_drill_out(self) -> None:
+        self.assertTrue(self.in_drill(JOB)[0])
+        self.assertIn("first job.batch/test", self.clear_at_once())
+        self.assertIn("what an earlier drill has left", self.in_drill(JOB, clone="second")[1])
+
+    def test_a_drill_mounts_no_files_of_production(self) -> None:
+        secrets = "{ name: a, csi: { driver: secrets-store.csi.k8s.io, readOnly: true } }"
+        for volume in ("nfs: { server: files, path: /uploads }", "hostPath: { path: /srv }", "csi: { driver: smb.csi.k8s.io }", "csi: { driver: smb.csi.k8s.io, readOnly: false }"):
+            with_it = MANIFEST.replace("containers:", f"volumes: [ {secrets}, {{ name: b, {volume} }} ], containers:")
+            self.assertIn("Deployment/api has a volume that production may use", self.in_drill(with_it)[1])
+        self.assertTrue(self.in_drill(POD.replace("containers:", f"volumes: [ {secrets}, {{ name: b, emptyDir: {{}} }} ], containers:"))[0])
 
     def test_a_drill_applies_and_deletes_nothing_that_reaches_beyond_its_namespace(self) -> None:
         shared = MANIFEST + "---\napiVersion: v1\nkind: Namespace\nmetadata: { name: finaiflow }\n"
