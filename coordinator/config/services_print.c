@@ -105,6 +105,28 @@ static bool is_absent(const struct field *f, const char *at)
     return !f->required;
 }
 
+static void print_field(const struct printer *p, const struct field *f, const char *out);
+
+/* Only the numbers that differ from their defaults. With all of them in the file, a change of `profile` there would change nothing. */
+static void print_overrides(const struct printer *p, const struct field *f, const struct service_config *config)
+{
+    struct service_config *defaults = malloc(sizeof *defaults);
+    const char *given = (const char *)config + f->offset, *usual = (const char *)defaults + f->offset;
+    struct printer inner = { 0 };
+
+    ASSERT(defaults != NULL);
+    *defaults = *config;
+    f->prepare(defaults);
+    for (const struct field *one = f->record->fields; one < f->record->fields + f->record->field_count; one++) {
+        if (field_load(one, given + one->offset) == field_load(one, usual + one->offset))
+            continue;
+        if (inner.out == NULL)
+            inner = enter(p, f->key, NULL);
+        print_field(&inner, one, given);
+    }
+    free(defaults);
+}
+
 static void print_field(const struct printer *p, const struct field *f, const char *out)
 {
     const char *at = out + f->offset;
@@ -146,8 +168,11 @@ static void print_field(const struct printer *p, const struct field *f, const ch
 
 static void print_fields(struct printer p, const struct record *record, size_t from, const char *out)
 {
-    for (size_t i = from; i < record->field_count; i++)
-        print_field(&p, &record->fields[i], out);
+    for (const struct field *f = record->fields + from; f < record->fields + record->field_count; f++)
+        if (record == &service_record && f->prepare != NULL && !p.flat)
+            print_overrides(&p, f, (const void *)out);
+        else
+            print_field(&p, f, out);
 }
 
 char *services_print(const struct services_config *config, const struct services_context *context)

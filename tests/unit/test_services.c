@@ -117,6 +117,26 @@ TEST(a_printed_configuration_reads_back_byte_for_byte)
     free(again);
 }
 
+TEST(another_profile_in_a_printed_configuration_changes_the_numbers_that_nobody_has_set)
+{
+    struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
+                                        NULL };
+    struct timing region = timing_of(PROFILE_REGION);
+    char *text, *profile;
+
+    expect_services("services:\n" SERVICE("app", "    timing: { fall: 9 }\n") SITE("site-a", "10.0.0.1", "")
+                        SITE("site-b", "10.0.0.2", ""),
+                    "");
+    text = services_print(services, &context);
+    profile = strstr(text, "    profile: metro");
+    assert_non_null(profile);
+    memcpy(profile, "#   ", 4); /* the default is region */
+    expect_services(text, "");
+    region.probe_fall = 9;
+    assert_memory_equal(&services->services[0].timing, &region, sizeof region);
+    free(text);
+}
+
 /* coordctl blanks the characters that steer a terminal, and YAML reads a bare null as nothing. */
 TEST(odd_texts_and_names_are_printed_so_that_they_read_back)
 {
