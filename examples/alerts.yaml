@@ -72,6 +72,20 @@ groups:
         annotations:
           summary: "the leader does not hear node {{ $labels.node }}"
           action: "start coordd there, or mend its network; lost for good: docs/members.md"
+      - alert: CoordNodeNotScraped
+        expr: up{job="coord"} == 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped, so what only that node sees raises no alert"
+          action: "Prometheus's page of targets has the error; docs/alerts.md"
+      # Nobody can scrape the node from then on, and load balancers refuse its checks. The other nodes still hear it.
+      - alert: CoordCertificateEnded
+        expr: last_over_time(coord_certificate_expiry_seconds[1d]) < time()
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }}: its {{ $labels.of }} has ended"
+          action: "docs/certificates.md"
       - alert: CoordCertificateEnds
         expr: coord_certificate_expiry_seconds - time() < 14 * 86400
         labels: { severity: ticket }

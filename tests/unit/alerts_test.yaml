@@ -179,6 +179,19 @@ tests:
       - expr: count(ALERTS{alertstate="firing",alertname=~"CoordNotSynchronous|CoordStandbyNotReady"})
         eval_time: 15m
         exp_samples: [ { value: 2 } ]
+  - name: a certificate that ends does not silence its node
+    interval: 1m
+    input_series:
+      - { series: 'coord_certificate_expiry_seconds{of="certificate",instance="a"}', values: '600x9 stale' }
+      - { series: 'coord_certificate_expiry_seconds{of="certificate",instance="renewed"}', values: '600x8 99999999x30' }
+      - { series: 'up{job="coord",instance="a"}', values: '1x9 0x30' }
+      - { series: 'up{job="coord",instance="renewed"}', values: '1x40' }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing",alertname=~"CoordCertificateEnded|CoordNodeNotScraped"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="CoordCertificateEnded",instance="a"}', value: 1 }
+          - { labels: '{alertname="CoordNodeNotScraped",instance="a"}', value: 1 }
   - name: an overdue drill and a finding are tickets
     interval: 1m
     input_series:
