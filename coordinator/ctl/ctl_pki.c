@@ -20,7 +20,7 @@
 #define DAYS_MAX 36500
 #define DAYS_AUTHORITY 3650
 #define DAYS_NODE 730
-#define DAYS_SERVER DAYS_AUTHORITY /* coord warns only of the authority's expiry, so both last as long */
+#define DAYS_SERVER DAYS_MAX /* coord warns only of the authority's expiry, so both end together */
 #define DAYS_CLIENT 365
 #define SLACK_S 300 /* the other host's clock may be a little behind */
 #define HOSTS_MAX 16
@@ -235,7 +235,8 @@ static int issue(const struct ctl *ctl, const struct issue *issue, const char *n
         return ctl_fail(ctl, err.status,
                         err.status == STATUS_NOT_FOUND ? "coordctl pki init DIR makes the authority" : NULL, "%s",
                         err.text);
-    if (pki_read(places.certificate, &made, &err) == STATUS_OK && made.not_after_s + DAY_S <= request.not_after_s)
+    if (issue->days < DAYS_MAX && pki_read(places.certificate, &made, &err) == STATUS_OK &&
+        made.not_after_s + DAY_S <= request.not_after_s)
         (void)fprintf(ctl->err,
                       "coordctl: this certificate ends with its authority, before %" PRId64
                       " days are over. Replace the authority by then (docs/certificates.md)\n",

@@ -1,6 +1,7 @@
 #include "io/pki.h"
 
 #include "base/check.h"
+#include "base/shape.h"
 #include "base/text.h"
 
 #include <arpa/inet.h>
@@ -85,15 +86,6 @@ static bool add_name(GENERAL_NAMES *names, int type, const void *bytes, size_t l
     return sk_GENERAL_NAME_push(names, name) > 0;
 }
 
-static bool is_host_name(const char *text)
-{
-    for (const char *p = text; *p != '\0'; p++)
-        if (!((*p >= 'a' && *p <= 'z') || (*p >= 'A' && *p <= 'Z') || (*p >= '0' && *p <= '9') || *p == '-' ||
-              *p == '.'))
-            return false;
-    return text[0] != '\0' && text[0] != '-' && text[0] != '.' && strlen(text) < PKI_TEXT_MAX_BYTES;
-}
-
 static enum status add_alternative_names(X509 *certificate, const struct pki_request *request, struct error *err)
 {
     GENERAL_NAMES *names = sk_GENERAL_NAME_new_null();
@@ -108,7 +100,7 @@ static enum status add_alternative_names(X509 *certificate, const struct pki_req
             added = add_name(names, GEN_IPADD, bytes, 4);
         else if (inet_pton(AF_INET6, host, bytes) == 1)
             added = add_name(names, GEN_IPADD, bytes, 16);
-        else if (is_host_name(host))
+        else if (shape_is_host(host) && host[0] != '-' && strlen(host) < PKI_TEXT_MAX_BYTES)
             added = add_name(names, GEN_DNS, host, strlen(host));
         else
             status =

@@ -116,6 +116,20 @@ TEST(a_servers_certificate_names_nobody)
     assert_says(program_out, "it names no identity");
 }
 
+/* Nothing warns of its own end. */
+TEST(a_servers_certificate_ends_with_its_authority_and_names_what_the_services_file_may)
+{
+    struct pki_facts authority, server;
+
+    assert_int_equal(coordctl("pki", "init", directory, "--days", "7300"), 0);
+    assert_int_not_equal(coordctl("pki", "server", directory, "db-a", "--address", "10.1.0.256"), 0);
+    assert_int_equal(coordctl("pki", "server", directory, "db-a", "--address", "db_a.internal"), 0);
+    assert_string_equal(program_err, "");
+    assert_int_equal(pki_read(at("authority.crt"), &authority, &err), STATUS_OK);
+    assert_int_equal(pki_read(at("db-a/server.crt"), &server, &err), STATUS_OK);
+    assert_int_equal(server.not_after_s, authority.not_after_s);
+}
+
 TEST(what_was_made_can_be_read_back)
 {
     static const char *const hosts[] = { "10.0.0.1", "b1" };
