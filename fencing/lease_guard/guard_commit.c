@@ -261,11 +261,20 @@ static bool is_commit_prepared(const Node *statement)
     return IsA(statement, TransactionStmt) && ((const TransactionStmt *)statement)->kind == TRANS_STMT_COMMIT_PREPARED;
 }
 
+/* GetCommandLogLevel() would follow it into the prepared statement, which a client can make the same EXECUTE: a loop that no cancel ends. What the prepared
+ * statement does passes the hooks anyway. */
+static bool executes_prepared(const Node *statement)
+{
+    if (IsA(statement, ExplainStmt))
+        statement = castNode(Query, ((const ExplainStmt *)statement)->query)->utilityStmt;
+    return statement != NULL && IsA(statement, ExecuteStmt);
+}
+
 /* CREATE ... IF NOT EXISTS may be a second try: see note_rows_written(). ALTER SYSTEM is how coord ends a wait for the partner. */
 static bool counts_as_write(Node *statement)
 {
-    return IsA(statement, NotifyStmt) ||
-           (!IsA(statement, AlterSystemStmt) && GetCommandLogLevel(statement) == LOGSTMT_DDL);
+    return IsA(statement, NotifyStmt) || (!IsA(statement, AlterSystemStmt) && !executes_prepared(statement) &&
+                                          GetCommandLogLevel(statement) == LOGSTMT_DDL);
 }
 
 /* A commit that got no answer is visible here, also after a restart, though no other server may have it. If the client retries with INSERT ... ON

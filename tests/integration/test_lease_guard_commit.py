@@ -4,7 +4,7 @@ import unittest
 
 import psycopg2
 
-from test_lease_guard_support import CLOSED, Server, execute, wait_until
+from test_lease_guard_support import CLOSED, RawClient, Server, execute, wait_until
 
 
 class CommitTest(unittest.TestCase):
@@ -95,10 +95,21 @@ class CommitTest(unittest.TestCase):
         execute(connection, "ROLLBACK")
         connection.close()
 
+    def test_a_prepared_statement_that_executes_itself_comes_to_an_end(self):
+        """Any login may send this. A session that spins would hold a standby's replay up, and nothing but SIGKILL would end it."""
+        client = RawClient(self.server)
+        self.addCleanup(client.close)
+        for name, text, answer in ((b"a", b"EXECUTE a", "EZ"), (b"b", b"EXPLAIN ANALYZE EXECUTE b", "TDCZ")):
+            client.socket.sendall(client.message(b"P", name + b"\0" + text + b"\0\0\0") + client.message(b"S"))
+            self.assertEqual(client.read_until_ready(), "1Z")
+            client.query(text.decode())
+            self.assertEqual(client.read_until_ready(), answer)
+
     def test_a_write_that_changes_nothing_is_refused(self):
         """It may be the second try of a commit that got no answer, which the service's primary lacks."""
         for statement in ("INSERT INTO t SELECT 1 WHERE false", "DELETE FROM t WHERE i = -1", "WITH d AS (DELETE FROM t WHERE i = -1) SELECT 1",
-                          "CREATE TABLE IF NOT EXISTS t ()", "DROP TABLE IF EXISTS gone", "COPY t FROM PROGRAM 'echo 7' WHERE false"):
+                          "CREATE TABLE IF NOT EXISTS t ()", "EXPLAIN ANALYZE CREATE TABLE IF NOT EXISTS t AS SELECT 1", "DROP TABLE IF EXISTS gone",
+                          "PREPARE p AS DELETE FROM t WHERE i = -1; EXECUTE p", "COPY t FROM PROGRAM 'echo 7' WHERE false"):
             with self.subTest(statement):
                 self.refused(statement)
 
