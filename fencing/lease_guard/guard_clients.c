@@ -1,5 +1,5 @@
-/* Drivers with a list of hosts ask a server in three ways whether it is the primary. libpq reads in_hot_standby and
- * default_transaction_read_only, which the server reports at the login; JDBC and pgx ask for transaction_read_only. While the guard is closed
+/* Drivers with a list of hosts ask a server in three ways whether it is the primary. libpq reads in_hot_standby, which the server
+ * reports at the login; JDBC and pgx ask for transaction_read_only, and others for default_transaction_read_only. While the guard is closed
  * all three are shown as "on". Only what is shown changes: there is nothing to undo when a lease comes, and coord's canary and the superuser's
  * temporary tables work as before.
  *
@@ -18,6 +18,7 @@
 #include "storage/ipc.h"
 #include "storage/proc.h"
 #include "storage/shmem.h"
+#include "tcop/pquery.h"
 #include "utils/guc_tables.h"
 #include "utils/varlena.h"
 
@@ -57,9 +58,10 @@ static const char *show_in_hot_standby(void)
     return RecoveryInProgress() || is_closed_primary() ? "on" : "off";
 }
 
+/* Only to a query. PgBouncer keeps what a login reports, and would SET it in all sessions of the pool long after the guard has opened. */
 static const char *show_default_transaction_read_only(void)
 {
-    return DefaultXactReadOnly || is_closed_primary() ? "on" : "off";
+    return DefaultXactReadOnly || (ActivePortal != NULL && is_closed_primary()) ? "on" : "off";
 }
 
 static const char *show_transaction_read_only(void)

@@ -30,11 +30,11 @@ class ClientsTest(unittest.TestCase):
         return connection
 
     def shown(self, server):
-        """What a new session reads, and what it was told at its login; the two must agree."""
+        """What a new session reads. Its login must tell the same of in_hot_standby, and nothing that a pooler would go on to set."""
         connection = self.session(server)
         told = [connection.info.parameter_status(name) for name in SHOWN[:2]]
         shown = [row[0] for name in SHOWN for row in execute(connection, f"SHOW {name}")]
-        self.assertEqual(told, shown[:2])
+        self.assertEqual(told, [shown[0], "off"])
         return shown
 
     def is_alive(self, connection):
