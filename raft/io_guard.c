@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define HUNG_MIN_US (4 * 1000 * 1000) /* below the 5 s after which 0.22.1 retries a failed write on the wrong timer */
+#define HUNG_MIN_US (4 * 1000 * 1000)
 
 struct io_guard_append {
     struct raft_io_append request; /* what inner is given */

@@ -46,7 +46,7 @@ uint32_t segment_crc(uint32_t previous, const uint8_t *bytes, size_t length)
 
 static bool only_zeros(const uint8_t *bytes, size_t length)
 {
-    /* Each byte equals the one before it. A segment that was made ahead has 8 MiB of them. */
+    /* Each byte equals the one before it. A segment that was made ahead has megabytes of them. */
     return length == 0 || (bytes[0] == 0 && memcmp(bytes, bytes + 1, length - 1) == 0);
 }
 

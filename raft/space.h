@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-#define SPACE_MIN_BYTES (128ull << 20)   /* no start below: three segments of 8 MiB, snapshots and room to act */
+#define SPACE_MIN_BYTES (128ull << 20)   /* no start below: three segments of 6 MiB, snapshots and room to act */
 #define SPACE_ALARM_BYTES (256ull << 20) /* a warning below this */
 
 enum space_level { SPACE_ENOUGH, SPACE_LOW /* below the alarm */, SPACE_SHORT /* below what a start needs */ };

@@ -199,6 +199,10 @@ static void no_close(struct raft_uv_transport *t, raft_uv_transport_close_cb cb)
     cb(t);
 }
 
+/* A cut rewrites the rest of a segment as one batch, and libraft loads no batch of more than 262,144 entries. Its own 8 MiB hold more than that, at the
+ * 24 bytes that the smallest entry takes. */
+#define SEGMENT_BYTES (6u << 20)
+
 enum status storage_io_init(struct raft_io *io, struct raft_uv_transport *transport, uv_loop_t *loop,
                             const char *raft_dir, struct error *err)
 {
@@ -206,6 +210,7 @@ enum status storage_io_init(struct raft_io *io, struct raft_uv_transport *transp
     int rv = raft_uv_init(io, loop, raft_dir, transport);
     if (rv != 0)
         return error_set(err, STATUS_FAILED, "%s: %s: %s", raft_dir, raft_strerror(rv), io->errmsg);
+    raft_uv_set_segment_size(io, SEGMENT_BYTES);
     raft_uv_set_auto_recovery(io, false); /* else libraft renames a damaged segment and loses its entries */
     return STATUS_OK;
 }
@@ -215,7 +220,7 @@ static bool begins(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* The texts are those of libraft's uv_truncate.c, uv_finalize.c and uv_snapshot.c. Of each pair the first comes from the pool, the second from the loop when the pool is done. */
+/* The texts are those of libraft's uv_append.c, uv_truncate.c, uv_finalize.c and uv_snapshot.c. Of each pair the first comes from the pool, the second from the loop when the pool is done. */
 static void on_trace(struct raft_tracer *tracer, int type, const void *data)
 {
     struct cut_watch *w = tracer->impl;
@@ -234,6 +239,8 @@ static void on_trace(struct raft_tracer *tracer, int type, const void *data)
         w->failed(w->ctx, "closing a file of the Raft log failed: the disk fails or is full");
     } else if (strcmp(info->diagnostic.message, "retry snapshot write") == 0) {
         w->failed(w->ctx, "writing a snapshot failed: the disk fails or is full");
+    } else if (begins(info->diagnostic.message, "retry failed write")) {
+        w->failed(w->ctx, "writing the Raft log failed: the disk fails or is full");
     }
 }
 

@@ -41,7 +41,8 @@ enum status storage_io_init(struct raft_io *io, struct raft_uv_transport *transp
 
 /* libraft cuts the log in the thread pool. If that fails, it tells nobody but its tracer, and stores the next entries behind the old ones.
  * The same holds for closing a file of the log: one that stays open is not cut, and is out of its place at the next start.
- * And a snapshot's write is tried again for ever, while the node stores no entries of a leader that has sent it. */
+ * And a snapshot's write is tried again for ever, while the node stores no entries of a leader that has sent it.
+ * A failed write of the log is tried again after 5 s, on the wrong timer in 0.22.1, which would crash the node. */
 struct cut_watch {
     struct raft_tracer tracer;
     bool cut;       /* the cut that is under way has succeeded */

@@ -192,6 +192,8 @@ static void expect_stop(unsigned id, const char *order, const char *says)
     print_message("'%s': %.*s\n", order, fatal != NULL ? (int)strcspn(fatal, "\n") : 0, fatal != NULL ? fatal : "");
     if (strstr(text, says) == NULL || strstr(text, disks[id].dir) == NULL)
         fail_msg("'%s' with '%s' does not say '%s'", order, text, says);
+    if (strcmp(order, "hang") != 0) /* an error must not wait for the timeout, nor for libraft's retry */
+        assert_null(strstr(text, "has not completed"));
     unlink(log);
     expect_progress(other, &random); /* the others go on */
     fault_disk_order(&disks[id], NULL, 0, "fail 0");

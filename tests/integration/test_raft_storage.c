@@ -281,7 +281,8 @@ static void log_extend(unsigned id, unsigned count)
 {
     static uint64_t nothing;
     const struct raft_entry empty = { .term = 1, .type = RAFT_BARRIER, .buf = { &nothing, sizeof nothing } };
-    struct raft_entry entries[] = { empty, empty }, *loaded;
+    static struct raft_entry entries[1024];
+    struct raft_entry *loaded;
     struct raft_snapshot *snapshot;
     raft_term term;
     raft_id vote;
@@ -299,10 +300,28 @@ static void log_extend(unsigned id, unsigned count)
     raft_free(loaded[0].batch);
     raft_free(loaded);
     assert_int_equal(c.io.set_term(&c.io, 1), 0); /* its second file must exist before the disk is full */
-    assert_int_equal(c.io.append(&c.io, &request, entries, count, on_appended), 0);
-    while (!written)
-        uv_run(&c.loop, UV_RUN_ONCE);
+    for (unsigned batch; count > 0; count -= batch, written = false) {
+        for (batch = 0; batch < count && batch < sizeof entries / sizeof entries[0]; batch++)
+            entries[batch] = empty;
+        assert_int_equal(c.io.append(&c.io, &request, entries, batch, on_appended), 0);
+        while (!written)
+            uv_run(&c.loop, UV_RUN_ONCE);
+    }
     closed_io_end(&c);
+}
+
+/* A false leader may send them and commit none, so that no snapshot comes between. */
+TEST(a_log_of_very_many_small_entries_can_be_loaded_after_a_cut)
+{
+    const struct storage_recovery cut = { .who = "test", .reason = "a thief", .before = 269000 };
+    struct storage_end end;
+    struct error err = ERROR_NONE;
+
+    log_extend(1, 270000);
+    if (storage_uv_recover(cluster.nodes[1].dir, &cut, &err) != STATUS_OK ||
+        storage_uv_end(cluster.nodes[1].dir, &end, &err) != STATUS_OK)
+        fail_msg("%s", err.text);
+    assert_int_equal(end.last_index, cut.before);
 }
 
 /* To cut the log takes room, for a shorter copy of a file. The entries that follow go into room that is reserved. */
