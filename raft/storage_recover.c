@@ -251,6 +251,16 @@ static enum status generation_begin(const struct storage_uv *storage, const stru
     return storage_generation_write(storage->node_dir, &next, err);
 }
 
+enum status storage_check_cut(const struct storage_end *end, uint64_t before, struct error *err)
+{
+    if (before == 0 || (before >= end->first_cut && before <= end->last_index + 1))
+        return STATUS_OK;
+    return error_set(err, STATUS_REFUSED,
+                     "the log can be cut before the entries %" PRIu64 " to %" PRIu64 ", not before %" PRIu64 "%s",
+                     end->first_cut, end->last_index, before,
+                     before < end->first_cut ? ": try another node, whose snapshot may be older" : "");
+}
+
 enum status storage_uv_recover(const char *data_dir, const struct storage_recovery *recovery, struct error *err)
 {
     struct storage_uv storage;
@@ -259,10 +269,8 @@ enum status storage_uv_recover(const char *data_dir, const struct storage_recove
     if (storage_uv_open(&storage, data_dir, err) != STATUS_OK)
         return err->status;
     enum status status = log_end(&storage, &end, err);
-    if (before != 0 && status == STATUS_OK && (before < end.first_cut || before > end.last_index + 1))
-        status = error_set(err, STATUS_REFUSED,
-                           "the log can be cut before the entries %" PRIu64 " to %" PRIu64 ", not before %" PRIu64,
-                           end.first_cut, end.last_index, before);
+    if (status == STATUS_OK)
+        status = storage_check_cut(&end, before, err);
     if (status == STATUS_OK)
         status = generation_begin(&storage, recovery, err);
     /* If `before` is just past the end, an interrupted recovery has already cut the log. */

@@ -17,6 +17,8 @@ struct storage_end {
 
 /* As storage_uv_open; changes nothing that a start would not. */
 enum status storage_uv_end(const char *data_dir, struct storage_end *out, struct error *err);
+/* REFUSED: `before` is not 0, and lies in the snapshot or behind the end of the log. */
+enum status storage_check_cut(const struct storage_end *end, uint64_t before, struct error *err);
 
 struct storage_recovery {
     const char *who, *reason;

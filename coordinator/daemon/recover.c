@@ -237,7 +237,8 @@ int recover_run(const struct node_config *config, const struct recover_line *lin
     char cluster[20], text[ERROR_TEXT_MAX];
     int code = EXIT_SUCCESS;
 
-    if (storage_uv_end(config->data_dir, &end, &err) != STATUS_OK)
+    if (storage_uv_end(config->data_dir, &end, &err) != STATUS_OK ||
+        storage_check_cut(&end, line->before, &err) != STATUS_OK)
         return refuse(err.text);
     if (line->state[0] != '\0') {
         state = line->before == 0 ? state_read(config, line->state, &err) : NULL;

@@ -125,7 +125,8 @@ class StolenNodeKey(support.LabTest):
         self.assertIn(f"Its log is cut before entry {index}", asked)
         cluster = asked.split(" of cluster ")[1][:16]
         typed = ("--force", "--reason", "it was forged", "--confirm", cluster)
-        self.assertIn("the log can be cut before the entries", node.recover_text("--before", "1000000", *typed, code=1))
+        for words in ((), typed):
+            self.assertRegex(node.recover_text("--before", "1000000", *words, code=1), "the log can be cut before the entries .*; nothing was changed")
         end = int(asked.split(" its log ends at entry ")[1].split()[0])
         node.recover_text("--before", str(end + 1), *typed)  # as after an interruption: what was to be cut is gone already
         node.recover_text("--before", str(index), *typed)
