@@ -141,7 +141,8 @@ static const char *objection(void *ctx, uint64_t index, const uint8_t *bytes, si
     struct error err = ERROR_NONE;
     struct state *s = decode(bytes, length, &err);
     bool sound = s != NULL && state_is_sound(s);
-    const char *why = "its snapshot holds no state that this coordd can read";
+    const char *why =
+        "its snapshot holds no state that this coordd can read, which is no attack if the others run a newer one";
 
     if (sound && n->config.recovery.generation != 0 && s->generation > n->config.recovery.generation)
         why = "its snapshot is of a generation that has not begun";
@@ -161,7 +162,8 @@ static enum status restore(void *ctx, uint64_t index, uint64_t term, const uint8
 
     (void)term;
     if (next == NULL) {
-        log_event(LOG_LEVEL_ERROR, "snapshot_unreadable", "index=%" PRIu64 " error=%s", index, err.text);
+        log_event(LOG_LEVEL_ERROR, "snapshot_unreadable", "index=%" PRIu64 " error=%s fix=%s", index, err.text,
+                  "if a newer coordd has written it, install that one (docs/upgrade.md); else see docs/disk.md");
         return STATUS_CORRUPT;
     }
     free(n->state);
