@@ -100,12 +100,12 @@ services:
           - { step: sessions, action: redis, with: { login: redis, command: flush }, after: [ block ] }
           - step: assess
             action: person
-            with: { does: "Read the audit logs, have the certificates renewed, and write new secrets into /srv/app/k8s/security/secrets.yaml on the primary's host" }
+            with: { does: "Read the audit logs, have the certificates renewed, and apply new secrets at both sites with kubectl" }   # by hand: an error of kubectl may quote a secret, and would enter the report
             approve: true
             after: [ sessions ]
           - step: secrets
             action: kubernetes
-            with: { cluster: production, apply: security/secrets.yaml, workloads: [ deployment/api, deployment/celery-worker ], restart: true }
+            with: { cluster: production, workloads: [ deployment/api, deployment/celery-worker ], restart: true }
             after: [ assess ]
       - runbook: drill-isolated   # on a clone of the standby; coord removes the name and the overlay afterwards
         steps:

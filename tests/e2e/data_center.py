@@ -31,8 +31,7 @@ DEPLOYMENT = "{{ apiVersion: apps/v1, kind: Deployment, metadata: {{ name: {0} }
 MANIFESTS = {"pull-images.yaml": "---\n" + DEPLOYMENT.format("pull-images"),
              "security/emergency-block.yaml": "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: { name: block }\nspec: { podSelector: {} }\n",
              "drill-tests.yaml": "apiVersion: batch/v1\nkind: Job\nmetadata: { name: tests }\n"
-                                 "spec: { template: { spec: { restartPolicy: Never, containers: [ { name: tests, image: tests } ] } } }\n",
-             "security/secrets.yaml": "apiVersion: v1\nkind: Secret\nmetadata: { name: app }\ndata: { key: bmV3 }\n"}
+                                 "spec: { template: { spec: { restartPolicy: Never, containers: [ { name: tests, image: tests } ] } } }\n"}
 TASKS = """import celery, pathlib, sys
 app = celery.Celery(broker=sys.argv[1])
 @app.task(name="bill")

@@ -126,8 +126,8 @@ def breach(stage: Stage, plan: Plan, said: str) -> None:
     stage.expect(plan.kubernetes.get("finaiflow", "networkpolicies", "block") is not None and plan.redis("site-b", "DBSIZE") == "0", "intruders are blocked, and no session is left")
     approve(plan, "assess")
     running.result()
-    stage.expect(plan.kubernetes.get("finaiflow", "secrets", "app") is not None and deployment(plan, "api")["metadata"]["generation"] == generation + 1,
-                 "the pods have restarted once, with the new secrets")
+    stage.expect(deployment(plan, "api")["metadata"]["generation"] == generation + 1,
+                 "the pods have restarted once")
 
 
 @scenario(suite="kube", profile="region", dns=by_route53, restarts=True, rejoins=True)
