@@ -6,7 +6,8 @@
 
 #include "base/check.h"
 
-#define MESSAGES_MAX 1000u /* a handshake has about ten; tickets and key updates count too */
+#define MESSAGES_MAX 1000u      /* a handshake has about ten; tickets and key updates count too */
+#define SERVER_MESSAGES_MAX 32u /* a server gets no tickets, and anybody may send it key updates, of 15 µs each */
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): OpenSSL fixes the signature */
 static long refuse_reads(BIO *bio, int operation, const char *bytes, size_t length, int argi, long argl, int result,
@@ -28,7 +29,7 @@ static void on_message(int sent, int version, int type, const void *bytes, size_
     if (sent != 0 || type != SSL3_RT_HANDSHAKE)
         return;
     (void)SSL_set_msg_callback_arg(ssl, (void *)count); /* NOLINT(performance-no-int-to-ptr) */
-    if (count >= MESSAGES_MAX)
+    if (count >= (SSL_is_server(ssl) ? SERVER_MESSAGES_MAX : MESSAGES_MAX))
         BIO_set_callback_ex(SSL_get_rbio(ssl), refuse_reads);
 }
 

@@ -3,7 +3,7 @@
 #ifndef COORD_IO_TLS_FLOOD_H
 #define COORD_IO_TLS_FLOOD_H
 
-/* A TLS connection of any SSL_CTX that this process makes from now on fails when it has received a thousand handshake messages. Call once, before any
+/* A TLS connection of any SSL_CTX that this process makes from now on fails when it has received a thousand handshake messages, or 32 as the server. Call once, before any
  * thread starts. */
 void tls_flood_limit(void);
 

@@ -1,6 +1,7 @@
 """The API of running nodes over the network: roles, servers that are away, certificates that change. Three real nodes of the build under test, without
 databases, in a network namespace of their own. Environment: COORD_BUILD (the build directory).
 """
+import contextlib
 import ctypes
 import http.client
 import json
@@ -8,6 +9,7 @@ import resource
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import time
 from pathlib import Path
@@ -186,6 +188,35 @@ class Api(support.LabTest):
                                           f"https://{self.nodes[0].api}{path}"], capture_output=True, text=True, timeout=20, check=False).stdout
         self.assertEqual(codes, {"/healthz": "200", "/metrics": "403", "/v1/status": "403"})
         self.nodes[0].await_log("event=api_request_refused ")
+
+    def test_a_stranger_cannot_keep_a_node_busy_with_tiny_records(self):
+        """Empty lines may precede a request, and no limit of HTTP counts them."""
+        self.start(*self.nodes)
+        host, port = self.nodes[0].api.rsplit(":", 1)
+        context = ssl.create_default_context(cafile=self.authority / "authority.crt")
+        for lines, answered in ((1000, True), (5000, False)):
+            with context.wrap_socket(socket.create_connection((host, int(port)), timeout=20), server_hostname=host) as link:
+                answer = b""
+                with contextlib.suppress(OSError):
+                    for _ in range(lines):
+                        link.send(b"\n")
+                    link.send(b"GET /healthz HTTP/1.1\r\nHost: h\r\n\r\n")
+                    answer = link.recv(4)
+                self.assertEqual(answer == b"HTTP", answered)
+
+    def test_nor_with_key_updates(self):
+        self.start(*self.nodes)
+        for updates, answered in ((3, True), (40, False)):
+            with subprocess.Popen(["openssl", "s_client", "-connect", self.nodes[0].api], bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as client:
+                said = b""
+                with contextlib.suppress(BrokenPipeError):
+                    while said.count(b"KEYUPDATE") < updates:
+                        client.stdin.write(b"k\n")  # it takes one command from each read
+                        while (line := client.stdout.readline()) and b"KEYUPDATE" not in line:
+                            pass
+                        said += line
+                    client.stdin.write(b"GET /healthz HTTP/1.1\r\nHost: h\r\n\r\n")
+                self.assertEqual(any(line.startswith(b"HTTP/1.1") for line in client.stdout), answered)
 
     def test_health_checkers_have_a_port_in_the_open_with_what_needs_no_certificate(self):
         self.start(*self.nodes)
