@@ -206,6 +206,27 @@ TEST(a_password_that_takes_long_to_prove_is_refused)
     (void)close(listener);
 }
 
+/* The rest could ask for any number of rounds. */
+TEST(a_login_request_that_comes_in_pieces_is_refused)
+{
+    static const char pieces[] = "R\0\0\0\27\0\0\0\12SCRAM-SHA-256\0\0R\0\0\0\100\0\0\0\13r=";
+    struct pg_login with = login(ADDRESS);
+    int listener = listen_for(&with);
+    pid_t pid = fork();
+    char bytes[600];
+
+    while (pid == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0) {
+        int client = accept(listener, NULL, NULL);
+
+        if (recv(client, bytes, sizeof bytes, 0) > 0)
+            (void)send(client, pieces, sizeof pieces - 1, MSG_NOSIGNAL);
+    }
+    with.in_clear = true;
+    must_fail(&with, "a part of a login request");
+    assert_true(kill(pid, SIGKILL) == 0 && waitpid(pid, NULL, 0) == pid);
+    (void)close(listener);
+}
+
 TEST(tls_can_be_left_out_on_purpose)
 {
     struct pg_login with = login(ADDRESS);
