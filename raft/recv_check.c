@@ -78,10 +78,23 @@ static const char *check_entries(const struct raft *raft, raft_index settled, co
     return NULL;
 }
 
-/* A node that has just joined cannot know how far the cluster has come. */
-static bool is_far_above(uint64_t theirs, uint64_t ours, uint64_t step_max, bool joins)
+static bool is_far_above(uint64_t theirs, uint64_t ours, uint64_t step_max)
 {
-    return theirs > ours && theirs - ours > (joins ? RECV_JOIN_STEP_MAX : step_max);
+    return theirs > ours && theirs - ours > step_max;
+}
+
+/* After a start, libraft's commit index may lie at an old member list, below its own snapshot. */
+static raft_index committed(const struct raft *raft)
+{
+    return raft->commit_index > raft->trail.snapshot.index ? raft->commit_index : raft->trail.snapshot.index;
+}
+
+/* A node that has just joined cannot know how far the cluster has come. */
+static uint64_t index_step_max(const struct raft *raft)
+{
+    if (recv_last_index(raft) == 0)
+        return RECV_JOIN_INDEX_MAX;
+    return committed(raft) < RECV_INDEX_HIGH ? RECV_INDEX_STEP_MAX : RECV_HIGH_INDEX_STEP_MAX;
 }
 
 static const char *check_snapshot(const struct raft *raft, raft_index settled, const struct raft_install_snapshot *args)
@@ -89,10 +102,10 @@ static const char *check_snapshot(const struct raft *raft, raft_index settled, c
     if (args->last_index == 0 || args->last_term == 0 || args->last_term > args->term ||
         args->conf_index > args->last_index)
         return "the snapshot has an impossible index or term";
-    if (is_far_above(args->last_index, raft->commit_index, RECV_INDEX_STEP_MAX, recv_last_index(raft) == 0))
+    if (is_far_above(args->last_index, committed(raft), index_step_max(raft)))
         return "its snapshot ends far above our log";
     /* libraft orders snapshots by their term first, and would start from our older one. */
-    if (args->last_index > raft->commit_index && args->last_term < recv_term_at(raft, raft->commit_index))
+    if (args->last_index > committed(raft) && args->last_term < recv_term_at(raft, committed(raft)))
         return CONTRADICTS;
     return contradicts(raft, settled, args->last_index, args->last_term) ? CONTRADICTS : NULL;
 }
@@ -119,12 +132,12 @@ const char *recv_check(const struct raft *raft, const struct recv_facts *facts, 
 {
     raft_term term = term_of(m), ours = raft->current_term;
     bool leads = m->type == RAFT_APPEND_ENTRIES || m->type == RAFT_INSTALL_SNAPSHOT;
-    raft_index settled = raft->commit_index; /* no leader may change it */
+    raft_index settled = committed(raft); /* no leader may change it */
     if (term == ours && facts->acknowledged > settled)
         settled = facts->acknowledged;
     if (term == 0)
         return "the message has term 0";
-    if (is_far_above(term, ours, RECV_TERM_STEP_MAX, ours <= 1 && recv_last_index(raft) == 0))
+    if (is_far_above(term, ours, ours <= 1 && recv_last_index(raft) == 0 ? RECV_JOIN_TERM_MAX : RECV_TERM_STEP_MAX))
         return "its term is far above ours";
     if (leads && term < ours)
         return NULL; /* libraft answers with our term and looks at nothing else */

@@ -9,7 +9,7 @@
  *   AppendEntries                contradicts what is committed, or acknowledged to it     frees its entries twice; cuts them off
  *                                begins at entry 1, of which this log has no more         reads behind the end of its entries
  *                                an entry's term is 0, falls, or is above the message's   loses count of its log
- *                                a command without its frame, a list without members      ends each node that applies it, at each start
+ *                                a command without its frame, an unreadable member list   ends each node that applies it, at each start
  *   InstallSnapshot              of index or term 0; contradicts the same                 throws committed entries away
  *                                ends in a term before that of a committed entry          starts from an older snapshot, without a log
  *                                ends RECV_INDEX_STEP_MAX above our log                   no place is left for an entry
@@ -31,11 +31,15 @@
 /* The most elections while a node was away; 2^44 such messages are needed to wrap. Not above STORAGE_TERM_JUMP_MAX. */
 #define RECV_TERM_STEP_MAX 1000000u
 
-/* The most entries while a node was away; 2^23 such messages are needed to wrap. */
+/* The most entries while a node was away. libraft's file names end at index 10^16, which some thousand such steps would reach. So the steps are smaller
+ * above an index that only a thief can have led to. One fixed limit would refuse honest snapshots, once a thief has left the log just below it. */
 #define RECV_INDEX_STEP_MAX (UINT64_C(1) << 40)
+#define RECV_INDEX_HIGH UINT64_C(1000000000000000)
+#define RECV_HIGH_INDEX_STEP_MAX (UINT64_C(1) << 24)
 
-/* Both limits for the first term and the first snapshot that a new member hears of. */
-#define RECV_JOIN_STEP_MAX (UINT64_C(1) << 62)
+/* For the first term and the first snapshot that a new member hears of. */
+#define RECV_JOIN_TERM_MAX (UINT64_C(1) << 62)
+#define RECV_JOIN_INDEX_MAX (5 * RECV_INDEX_HIGH)
 
 /* What this node knows of its current term, beside libraft's own memory. */
 struct recv_facts {

@@ -68,6 +68,7 @@ void rnode_fsm_init(struct rnode *node);
 const char *rnode_fsm_objection(void *node, const struct raft_buffer *snapshot);
 
 /* rnode_members.c */
+bool rnode_members_undone(const struct rnode *node); /* then libraft's member list may be too old */
 void rnode_members_at_rest(struct rnode *node);
 
 /* rnode_propose.c */

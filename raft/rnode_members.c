@@ -54,15 +54,18 @@ static enum status change_begin(struct rnode *node, const struct membership_step
 /* When a later leader removes a change from the log, libraft goes back to the last list that it has seen committed. If two changes
  * arrived before either was known to be committed, libraft never saw the first one committed, and its list would be one change too old. The log
  * is right, so the node restarts and reads the list from there, as soon as the removed change is gone from the disk. */
+bool rnode_members_undone(const struct rnode *node)
+{
+    return node->change_undone || (node->raft.configuration_uncommitted_index < node->change_index &&
+                                   node->raft.configuration_committed_index < node->change_index);
+}
+
 void rnode_members_at_rest(struct rnode *node)
 {
-    uint64_t index = node->raft.configuration_uncommitted_index;
     if ((int)raft_state(&node->raft) != RAFT_LEADER)
         node->changing = false;
-    if (node->change_index != 0 && index < node->change_index &&
-        node->raft.configuration_committed_index < node->change_index)
-        node->change_undone = true;
-    node->change_index = index;
+    node->change_undone = rnode_members_undone(node);
+    node->change_index = node->raft.configuration_uncommitted_index;
     if (node->change_undone && node->guard.oldest == NULL)
         io_guard_fail(&node->guard, "a new leader has undone a change of the members in this log: this node must "
                                     "restart to reload the member list");

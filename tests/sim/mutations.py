@@ -183,7 +183,7 @@ BY_RAFT_ROOM = {
         ('raft/io_guard_elections.c', 'answer->term = g->config.raft->current_term;', ';')),
     'snapshots_meet': Mutant(
         "libraft's own: a snapshot is installed while another one is being written",
-        ('raft/io_guard.c', '(g->snapshots_writing > 0 || ', '(')),
+        ('raft/io_guard.c', '(g->snapshots_writing > 0 || m->', '(m->')),
 }
 
 # Rules of the promises: found by test_failsafe.

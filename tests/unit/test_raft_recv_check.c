@@ -185,6 +185,45 @@ TEST_ON(the_log_is_not_cut_while_a_snapshot_is_being_written, struct rig *r)
     raft_free(r->raft.trail.records);
 }
 
+TEST_ON(nor_while_entries_are_being_written, struct rig *r)
+{
+    struct raft_io_append append;
+    struct raft_message cuts = entry_message(25, 4, 5);
+    log_make(r);
+    assert_int_equal(rig_append(r, &append), 0);
+    r->recv(&r->inner, &cuts);
+    assert_true(r->messages == 0 && r->refused == NULL);
+    take(r, 30);
+    r->append_cb(r->append, 0);
+    r->append = NULL;
+    take(r, 25);
+    raft_free(r->raft.trail.records);
+}
+
+TEST_ON(what_a_snapshot_holds_is_committed_whatever_libraft_says, struct rig *r)
+{
+    struct raft_message m = entry_message(13, 2, 5);
+    log_make(r);
+    r->raft.commit_index = 12;
+    expect_refused(r, &m, "contradicts what is committed");
+    raft_free(r->raft.trail.records);
+}
+
+TEST_ON(no_snapshot_leads_to_an_index_that_libraft_cannot_name_a_file_by, struct rig *r)
+{
+    const struct recv_facts facts = { 0 };
+    struct raft_message m = { .type = RAFT_INSTALL_SNAPSHOT, .server_id = 2 };
+    m.install_snapshot = (struct raft_install_snapshot){ .term = 5, .last_index = 6 * RECV_INDEX_HIGH, .last_term = 5 };
+    assert_says(recv_check(&r->raft, &facts, &m), "ends far above"); /* not even for a node that joins */
+    log_make(r);
+    r->raft.commit_index = RECV_INDEX_HIGH;
+    m.install_snapshot.last_index = RECV_INDEX_HIGH + RECV_HIGH_INDEX_STEP_MAX;
+    assert_null(recv_check(&r->raft, &facts, &m));
+    m.install_snapshot.last_index++;
+    assert_says(recv_check(&r->raft, &facts, &m), "ends far above");
+    raft_free(r->raft.trail.records);
+}
+
 TEST_ON(a_snapshot_takes_nothing_back_that_is_committed, struct rig *r)
 {
     static const struct {
