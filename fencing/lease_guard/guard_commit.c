@@ -13,6 +13,7 @@
 #include <signal.h>
 #include <sys/socket.h>
 
+#include "access/parallel.h"
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "catalog/objectaccess.h"
@@ -145,7 +146,7 @@ static bool session_is_canary(void)
 {
     const char *said = GetConfigOption("coord.canary", true, false);
 
-    if (said == NULL || strcmp(said, "on") != 0 || MyProcPort == NULL)
+    if (said == NULL || strcmp(said, "on") != 0 || !has_client())
         return false;
     if (!guard_clients_is_admin(MyProcPort->user_name))
         ereport(ERROR,
@@ -345,8 +346,9 @@ static void on_object_access(ObjectAccessType access, Oid class_id, Oid object_i
 
     if (emits || (access == OAT_FUNCTION_EXECUTE && (object_id == F_NEXTVAL || object_id == F_PG_NOTIFY)))
         wrote_without_xid = true;
-    /* A message that is not transactional reaches the readers of a logical slot even if its transaction is rolled back. */
-    if (emits && is_answered() && !RecoveryInProgress())
+    /* A message that is not transactional reaches the readers of a logical slot even if its transaction is rolled back, and the leader of a
+     * parallel worker does not see the call. */
+    if (emits && (is_answered() || IsParallelWorker()) && !RecoveryInProgress())
         check_before();
     if (next_object_access)
         next_object_access(access, class_id, object_id, sub_id, arg);

@@ -134,6 +134,12 @@ class CommitTest(unittest.TestCase):
     def test_a_logical_message_is_refused_before_it_is_in_the_wal(self):
         self.refused("BEGIN; SELECT pg_logical_emit_message(false, 'outbox', 'x'); ROLLBACK")
 
+    def test_also_in_a_parallel_worker(self):
+        self.server.must_open()
+        self.server.sql("CREATE FUNCTION emit() RETURNS pg_lsn PARALLEL SAFE LANGUAGE plpgsql AS $$ BEGIN RETURN pg_logical_emit_message(false, 'outbox', 'x'); END $$")
+        self.server.let_lease_end()
+        self.refused("SELECT set_config(name, 'on', false) FROM pg_settings WHERE name IN ('force_parallel_mode', 'debug_parallel_query'); SELECT emit()")
+
     def test_a_transaction_block_is_refused_at_its_commit_and_rolled_back(self):
         before = self.rows()
         connection = self.server.connect()
