@@ -307,7 +307,8 @@ static int start(const struct ctl *ctl, const char *path, struct json_t *body)
     if (!follows)
         ctl_print_answer(ctl, answer, print_message);
     else if (!ctl->json)
-        ctl_print(ctl, "operation %" PRId64 ": %s\n", operation, ctl_word(answer, "message"));
+        ctl_print(ctl, "operation %" PRId64 ": %s\n  (Ctrl-C ends only this display; the operation goes on)\n",
+                  operation, ctl_word(answer, "message"));
     json_free(answer);
     return follows ? ctl_follow(ctl, operation) : CTL_OK;
 }
