@@ -5,11 +5,14 @@
 #include "io/disk_file.h"
 #include "raft/entry.h"
 #include "raft/member_list.h"
+#include "raft/storage_check.h"
 #include "raft/storage_files.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 static enum status log_open(struct closed_io *c, const struct storage_uv *storage, struct error *err)
 {
@@ -69,17 +72,36 @@ static enum status log_end(const struct storage_uv *storage, struct storage_end 
     return status;
 }
 
-enum status storage_uv_end(const char *data_dir, struct storage_end *out, struct error *err)
+static enum status receipt_end(const struct storage_uv *storage, struct storage_end *out, struct error *err)
+{
+    struct receipt_content told;
+    if (receipt_read(storage->receipt_path, &told, err) != STATUS_OK)
+        return err->status;
+    out->last_index = told.last_index;
+    out->last_term = told.term > 0 ? told.term : 1;
+    return STATUS_OK;
+}
+
+/* On success the caller closes `storage`. */
+static enum status open_to_end(struct storage_uv *storage, const char *data_dir, bool uses_log, struct storage_end *out,
+                               struct error *err)
+{
+    if ((uses_log ? storage_uv_open : storage_uv_open_unchecked)(storage, data_dir, err) != STATUS_OK)
+        return err->status;
+    *out = (struct storage_end){ .identity = storage->identity, .generation = storage->generation.number };
+    enum status status = (uses_log ? log_end : receipt_end)(storage, out, err);
+    if (status != STATUS_OK)
+        storage_uv_close(storage);
+    return status;
+}
+
+enum status storage_uv_end(const char *data_dir, bool uses_log, struct storage_end *out, struct error *err)
 {
     struct storage_uv storage;
-    *out = (struct storage_end){ .generation = 0 };
-    if (storage_uv_open(&storage, data_dir, err) != STATUS_OK)
+    if (open_to_end(&storage, data_dir, uses_log, out, err) != STATUS_OK)
         return err->status;
-    out->identity = storage.identity;
-    out->generation = storage.generation.number;
-    enum status status = log_end(&storage, out, err);
     storage_uv_close(&storage);
-    return status;
+    return STATUS_OK;
 }
 
 static void on_receipt_failed(void *ctx, const char *reason)
@@ -173,7 +195,7 @@ static void on_put_failed(void *ctx, const char *reason)
     uv_stop(&w->c.loop);
 }
 
-/* Stores the snapshot as if a leader had sent it. The snapshot ends after this log, so libraft removes the log once the snapshot is on disk. */
+/* Stores the snapshot in an empty directory, as if a leader had sent it. */
 static int state_put(struct state_writing *w, struct raft_snapshot *snapshot)
 {
     raft_term term;
@@ -187,13 +209,15 @@ static int state_put(struct state_writing *w, struct raft_snapshot *snapshot)
         return rv;
     loaded_free(old, entries, count);
     cut_watch_init(&w->watch, &w->c.io, on_put_failed, w);
-    rv = w->c.io.snapshot_put(&w->c.io, 0, &w->put, snapshot, on_put);
+    rv = w->c.io.set_term(&w->c.io, snapshot->term);
+    if (rv == 0)
+        rv = w->c.io.snapshot_put(&w->c.io, 0, &w->put, snapshot, on_put);
     uv_run(&w->c.loop, UV_RUN_DEFAULT); /* in a thread of the pool */
     return rv != 0 ? rv : w->status;
 }
 
-static enum status log_replace(const struct storage_uv *storage, const struct storage_end *end,
-                               const struct storage_recovery *recovery, struct error *err)
+static enum status log_begin(const struct storage_uv *storage, const struct storage_end *end,
+                             const struct storage_recovery *recovery, struct error *err)
 {
     size_t bytes = entry_frame_bytes(recovery->state_bytes);
     struct raft_buffer frame = { .base = raft_malloc(bytes), .len = bytes };
@@ -218,6 +242,26 @@ static enum status log_replace(const struct storage_uv *storage, const struct st
     raft_configuration_close(&snapshot.configuration);
     raft_free(frame.base);
     return status;
+}
+
+/* The old log is not read: a false leader may have left one that libraft cannot load. It may be missing, after an interrupted recovery. The old receipt refuses
+ * a start until the new log is whole. */
+static enum status log_replace(const struct storage_uv *storage, const struct storage_end *end,
+                               const struct storage_recovery *recovery, struct error *err)
+{
+    char name[32], aside[PATH_MAX];
+    struct receipt_content found;
+    snprintf(name, sizeof name, "raft.%" PRIu64, end->generation);
+    if (storage_path(aside, sizeof aside, storage->node_dir, name, err) != STATUS_OK)
+        return err->status;
+    if ((rename(storage->raft_dir, aside) != 0 && errno != ENOENT) || mkdir(storage->raft_dir, 0700) != 0)
+        return error_set(err, STATUS_FAILED, "cannot put %s aside: %m", storage->raft_dir);
+    if (disk_sync_directory(storage->node_dir, err) != STATUS_OK ||
+        log_begin(storage, end, recovery, err) != STATUS_OK ||
+        disk_sync_directory(storage->raft_dir, err) != STATUS_OK ||
+        storage_check(storage->raft_dir, NULL, &found, err) != STATUS_OK)
+        return err->status;
+    return receipt_create(storage->receipt_path, &found, err);
 }
 
 /* An entry with this node as the only member, behind all others. */
@@ -266,11 +310,9 @@ enum status storage_uv_recover(const char *data_dir, const struct storage_recove
     struct storage_uv storage;
     struct storage_end end = { .generation = 0 };
     uint64_t before = recovery->before;
-    if (storage_uv_open(&storage, data_dir, err) != STATUS_OK)
+    if (open_to_end(&storage, data_dir, recovery->state == NULL, &end, err) != STATUS_OK)
         return err->status;
-    enum status status = log_end(&storage, &end, err);
-    if (status == STATUS_OK)
-        status = storage_check_cut(&end, before, err);
+    enum status status = storage_check_cut(&end, before, err);
     if (status == STATUS_OK)
         status = generation_begin(&storage, recovery, err);
     /* If `before` is just past the end, an interrupted recovery has already cut the log. */

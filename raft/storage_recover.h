@@ -15,8 +15,9 @@ struct storage_end {
     struct rnode_member members[MEMBER_LIST_MAX];
 };
 
-/* As storage_uv_open; changes nothing that a start would not. */
-enum status storage_uv_end(const char *data_dir, struct storage_end *out, struct error *err);
+/* As storage_uv_open; changes nothing that a start would not. Without `uses_log` the log may be damaged or missing: the index and the term are the receipt's, and
+ * there are no members. */
+enum status storage_uv_end(const char *data_dir, bool uses_log, struct storage_end *out, struct error *err);
 /* REFUSED: `before` is not 0, and lies in the snapshot or behind the end of the log. */
 enum status storage_check_cut(const struct storage_end *end, uint64_t before, struct error *err);
 

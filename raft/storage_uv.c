@@ -81,12 +81,9 @@ static enum status paths_make(struct storage_uv *storage, const char *data_dir, 
     return storage_path(storage->condemned_path, sizeof storage->condemned_path, storage->node_dir, "condemned", err);
 }
 
-enum status storage_uv_open(struct storage_uv *storage, const char *data_dir, struct error *err)
+enum status storage_uv_open_unchecked(struct storage_uv *storage, const char *data_dir, struct error *err)
 {
     char identity[PATH_MAX];
-    struct error unasked;
-    if (err == NULL)
-        err = &unasked;
     *storage = (struct storage_uv){ .lock_fd = -1 };
     if (access(data_dir, F_OK) != 0 && errno == ENOENT)
         return error_set(err, STATUS_NOT_FOUND, "%s" STORAGE_NOTHING_HERE, data_dir);
@@ -99,6 +96,17 @@ enum status storage_uv_open(struct storage_uv *storage, const char *data_dir, st
         status = condemned_check(storage, err);
     if (status == STATUS_OK)
         status = storage_generation_read(storage->node_dir, &storage->generation, err);
+    if (status != STATUS_OK)
+        storage_uv_close(storage);
+    return status;
+}
+
+enum status storage_uv_open(struct storage_uv *storage, const char *data_dir, struct error *err)
+{
+    struct error unasked;
+    if (err == NULL)
+        err = &unasked;
+    enum status status = storage_uv_open_unchecked(storage, data_dir, err);
     if (status == STATUS_OK)
         status = log_check(storage, err);
     if (status == STATUS_OK)

@@ -6,6 +6,7 @@
  *   data_dir/node/generation which life of the cluster the log belongs to, and who began it; none: the first
  *   data_dir/node/condemned  why the node must never start from here again, when its leader found that it forgot something
  *   data_dir/node/raft/      libraft's own; holds nothing else
+ *   data_dir/node/raft.N/    the log of generation N, which a recovery has replaced; nobody reads it
  *   data_dir/node.new/       a bootstrap that has not finished; the next one removes it
  *   data_dir/quarantine-*    a node/ that was put aside; nobody starts from it, and its id is not taken again
  *
@@ -63,6 +64,8 @@ enum status storage_uv_join(const char *data_dir, const struct storage_identity 
  * NOT_FOUND: never bootstrapped; INVALID: a newer format, or a file in raft/ that libraft did not write; CORRUPT: the node may have forgotten
  * what it acknowledged, only storage_uv_quarantine gets out; FAILED: the disk does not answer, another try may work. */
 enum status storage_uv_open(struct storage_uv *storage, const char *data_dir, struct error *err);
+/* The same without a look at the log or the free space, for a recovery that does not use the log. */
+enum status storage_uv_open_unchecked(struct storage_uv *storage, const char *data_dir, struct error *err);
 void storage_uv_close(struct storage_uv *storage);
 
 /* Marks the open directory, synced, so that every later storage_uv_open fails with CORRUPT and this reason. */

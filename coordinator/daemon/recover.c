@@ -229,6 +229,19 @@ static void say_how(const struct recover_line *line, const char *cluster)
                  cluster);
 }
 
+/* The kept states do not need the log. */
+static int refuse_log(const struct node_config *config, const struct recover_line *line, const char *text)
+{
+    struct error err = ERROR_NONE;
+    struct storage_end end;
+
+    if (line->state[0] == '\0' && storage_uv_end(config->data_dir, false, &end, &err) == STATUS_OK) {
+        say_where_it_ends(config, &end);
+        say_kept(config);
+    }
+    return refuse(text);
+}
+
 int recover_run(const struct node_config *config, const struct recover_line *line)
 {
     struct error err = ERROR_NONE;
@@ -237,14 +250,17 @@ int recover_run(const struct node_config *config, const struct recover_line *lin
     char cluster[20], text[ERROR_TEXT_MAX];
     int code = EXIT_SUCCESS;
 
-    if (storage_uv_end(config->data_dir, &end, &err) != STATUS_OK ||
-        storage_check_cut(&end, line->before, &err) != STATUS_OK)
+    if (line->state[0] != '\0' && line->before != 0)
+        return refuse("--state replaces the whole log: there is nothing to cut");
+    if (storage_uv_end(config->data_dir, line->state[0] == '\0', &end, &err) != STATUS_OK)
+        return refuse_log(config, line, err.text);
+    if (storage_check_cut(&end, line->before, &err) != STATUS_OK)
         return refuse(err.text);
     if (line->state[0] != '\0') {
-        state = line->before == 0 ? state_read(config, line->state, &err) : NULL;
+        state = state_read(config, line->state, &err);
         if (state == NULL || state_take(state, &end, &err) != STATUS_OK) {
             free(state);
-            return refuse(line->before == 0 ? err.text : "--state replaces the whole log: there is nothing to cut");
+            return refuse(err.text);
         }
     }
     for (size_t i = 0; i < end.member_count; i++) /* a thief may have written them */

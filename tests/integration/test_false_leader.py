@@ -89,6 +89,21 @@ class FalseLeader(support.LabTest):
         self.assertGreater(self.a.service()["epoch"], epoch)
         self.bring_b_back()
 
+    def test_leaves_a_log_that_cannot_be_loaded_and_the_cluster_comes_back(self):
+        """However a thief may get libraft to write such a log."""
+        self.await_kept()
+        honest, log = self.kept(self.a)[-1], self.a.directory / "coord/node/raft"
+        for node in (self.thief, self.a):
+            node.kill()
+        self.lab.until(self.nobody_writes, 20, "no write taken without a lease")
+        for file in log.iterdir():
+            file.write_bytes(b"?" * 100)
+        self.come_back(honest.name, code=1)
+        self.assertTrue((log.with_name("raft.1") / "metadata1").exists(), "the old log is evidence")
+        self.a.kill()
+        self.a.start()
+        self.lab.until(lambda: self.a.leader() == "a1", 20, "a second start from the new log")
+
     def put_beyond_the_log(self, kept):
         """As after a false leader has cut the log of a node that had just restarted."""
         state = bytearray(kept.read_bytes())
@@ -114,11 +129,11 @@ class FalseLeader(support.LabTest):
             self.lead(node, term + 9, last, forged(state, last, number(state, EPOCHS) + 7, number(state, CONFIGURATION) + 1))
             self.lab.until(lambda at=node: at.ctl("status")["services"] == [], 10, f"the forged state at {node.name}")
 
-    def come_back(self, state):
+    def come_back(self, state, code=0):
         for node in (self.a, self.b):
             node.kill()
         asked, done = way_back()
-        said = self.a.recover_text(*asked[4:])
+        said = self.a.recover_text(*asked[4:], code=code)
         self.assertIn(f"--state {state}  app at site-a", said)
         values = {"TIME": state, "WHY": "the key of c1 was stolen", "CLUSTER": said.split(" of cluster ")[1][:16]}
         self.a.recover_text(*(values.get(word, word) for word in done[4:]))

@@ -319,7 +319,7 @@ TEST(a_log_of_very_many_small_entries_can_be_loaded_after_a_cut)
 
     log_extend(1, 270000);
     if (storage_uv_recover(cluster.nodes[1].dir, &cut, &err) != STATUS_OK ||
-        storage_uv_end(cluster.nodes[1].dir, &end, &err) != STATUS_OK)
+        storage_uv_end(cluster.nodes[1].dir, true, &end, &err) != STATUS_OK)
         fail_msg("%s", err.text);
     assert_int_equal(end.last_index, cut.before);
 }
