@@ -683,10 +683,11 @@ only_links_are_in_the_way() { # PLAN
 move_aside() {
     spare_broken_glass
     mv -T --backup=numbered "$data" "$written" # an earlier rejoin that a person completed has left its directory there
-    sync "$begun" "$(dirname "$data")"        # or a power cut could bring a half rewound server back to DATA_DIR
-    [[ -e $written/postmaster.pid || $(last_start "$written") != "$stopped_start" ]] || return 0
-    mv -T "$written" "$data"
-    fail "somebody has started the old server again meanwhile"
+    if [[ -e $written/postmaster.pid || $(last_start "$written") != "$stopped_start" ]]; then
+        mv -T "$written" "$data"
+        fail "somebody has started the old server again meanwhile"
+    fi
+    sync "$begun" "$(dirname "$data")" # or a power cut could bring a half rewound server back to DATA_DIR
 }
 
 # The rewound server replays from where the last common checkpoint began. pg_rewind removes that WAL unless the new primary still has it, so links keep it.
