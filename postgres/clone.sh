@@ -230,7 +230,8 @@ kube() { "$kubectl" "--namespace=$space" --request-timeout=30s "$@"; }
 # The kubelet mounts volumes outside the pod's network, so no policy keeps a pod from the files that its manifest has inherited from production's.
 traits='{.kind}/{.metadata.name}|{.metadata.namespace}|{.spec.egress}|{..hostNetwork}|{..csi.driver}|{..csi.readOnly}|'
 traits+='{..hostPath.path}{..nfs.server}{..azureFile.shareName}{..azureDisk.diskURI}{..awsElasticBlockStore.volumeID}{..gcePersistentDisk.pdName}'
-traits+='{..cephfs.monitors}{..rbd.image}{..glusterfs.path}{..iscsi.iqn}{..fc.lun}{..flexVolume.driver}{"\n"}'
+traits+='{..cephfs.monitors}{..rbd.image}{..glusterfs.path}{..iscsi.iqn}{..fc.lun}{..fc.wwids}{..flexVolume.driver}'
+traits+='{..vsphereVolume.volumePath}{..cinder.volumeID}{..portworxVolume.volumeID}{"\n"}'
 leak() {
     awk -F'|' -v space="$space" '!why && NF {
         why = $2 != space ? "is outside " space : length($3) > 2 ? "has egress rules" : $4 ~ /true/ ? "has hostNetwork" : ""
