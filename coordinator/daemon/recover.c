@@ -61,12 +61,14 @@ static bool member_answers(const char *address)
     return answers;
 }
 
-static void say_where_it_ends(const struct node_config *config, const struct storage_end *end)
+/* People choose a survivor by the end of its log, and the receipt's numbers would mislead them. */
+static void say_where_it_ends(const struct node_config *config, const struct storage_end *end, bool log_is_read)
 {
-    (void)printf("node %s (id %" PRIu64 ") of cluster %016" PRIx64 ", generation %" PRIu64
-                 ": its log ends at entry %" PRIu64 " of term %" PRIu64 "\n",
-                 config->node, end->identity.id, end->identity.cluster, end->generation, end->last_index,
-                 end->last_term);
+    (void)printf("node %s (id %" PRIu64 ") of cluster %016" PRIx64 ", generation %" PRIu64, config->node,
+                 end->identity.id, end->identity.cluster, end->generation);
+    if (log_is_read)
+        (void)printf(": its log ends at entry %" PRIu64 " of term %" PRIu64, end->last_index, end->last_term);
+    (void)printf("\n");
     for (size_t i = 0; i < end->member_count; i++)
         (void)printf("  member %" PRIu64 " at %s%s\n", end->members[i].id, end->members[i].address,
                      end->members[i].voter ? ", votes" : "");
@@ -234,12 +236,14 @@ static int refuse_log(const struct node_config *config, const struct recover_lin
 {
     struct error err = ERROR_NONE;
     struct storage_end end;
+    int code = refuse(text);
 
     if (line->state[0] == '\0' && storage_uv_end(config->data_dir, false, &end, &err) == STATUS_OK) {
-        say_where_it_ends(config, &end);
+        say_where_it_ends(config, &end, false);
         say_kept(config);
+        (void)printf("--state does not need the log, but this directory: after a theft, do not put it aside.\n");
     }
-    return refuse(text);
+    return code;
 }
 
 int recover_run(const struct node_config *config, const struct recover_line *line)
@@ -266,7 +270,7 @@ int recover_run(const struct node_config *config, const struct recover_line *lin
     for (size_t i = 0; i < end.member_count; i++) /* a thief may have written them */
         text_clean(end.members[i].address, strlen(end.members[i].address), false);
     text_set(cluster, sizeof cluster, "%016" PRIx64, end.identity.cluster);
-    say_where_it_ends(config, &end);
+    say_where_it_ends(config, &end, state == NULL);
     say_what_it_means(&end, line->before);
     if (state != NULL) {
         (void)printf("All that its log holds is forgotten, and the cluster goes on from this state:\n");

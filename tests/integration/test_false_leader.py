@@ -135,6 +135,7 @@ class FalseLeader(support.LabTest):
         asked, done = way_back()
         said = self.a.recover_text(*asked[4:], code=code)
         self.assertIn(f"--state {state}  app at site-a", said)
+        self.assertEqual(("its log ends at" in said, "do not put it aside" in said), (code == 0, code != 0))
         values = {"TIME": state, "WHY": "the key of c1 was stolen", "CLUSTER": said.split(" of cluster ")[1][:16]}
         self.a.recover_text(*(values.get(word, word) for word in done[4:]))
         self.a.start()
