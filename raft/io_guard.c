@@ -154,7 +154,6 @@ static void on_recv(struct raft_io *inner, struct raft_message *m)
         wire_free(m);
         return;
     }
-    /* libraft cannot take an entry back whose first write is still under way, and would go on with a gap in its memory of the log. */
     if (m->type == RAFT_APPEND_ENTRIES && (g->snapshots_writing > 0 || g->oldest != NULL) &&
         recv_cuts_log(g->config.raft, &m->append_entries)) {
         wire_free(m);

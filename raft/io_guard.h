@@ -22,7 +22,8 @@
  * 15. only a candidate hears of votes: libraft looks at `in_pre_vote` before it looks at its state. In a follower that byte is part
  *     of a pointer, and one time in 256 a late answer to a pre-vote ends the term of a healthy leader;
  * 16. an append that would cut the log is dropped while this node writes a snapshot; the leader sends it again. libraft may forget the cut then
- *     (UvBarrier loses the second barrier), and would store the new entries behind the old ones and acknowledge them;
+ *     (UvBarrier loses the second barrier), and would store the new entries behind the old ones and acknowledge them. The same while it
+ *     writes entries: libraft refuses an entry that has the index and term of one that is being written, but counts it as stored;
  * 17. a candidate whose election has failed begins again with a pre-vote, and without a handover's permission to depose a leader. Otherwise one that cannot
  *     win would take term after term, and end every later one;
  * 18. a snapshot that cannot be read for a peer is fatal: libraft would free two pointers that it has never set;

@@ -263,7 +263,7 @@ static bool is_commit_prepared(const Node *statement)
 }
 
 /* GetCommandLogLevel() would follow it into the prepared statement, which a client can make the same EXECUTE: a loop that no cancel ends. What the prepared
- * statement does passes the hooks anyway. */
+ * statement writes is seen anyway. */
 static bool executes_prepared(const Node *statement)
 {
     if (IsA(statement, ExplainStmt))

@@ -1,6 +1,8 @@
 /* Leadership, entries, and what a proposer may conclude. */
 #include "test_raft_rig.h"
 
+#include "raft/rnode_internal.h"
+
 AROUND_EACH_TEST(rig_setup, rig_teardown);
 
 static bool somebody_elected(struct rig *r, unsigned a, unsigned b)
@@ -171,4 +173,19 @@ TEST_ON(contact_is_known_by_node, struct rig *r)
     rig_run_ms(r, 350); /* below its election timeout: the leader is not disturbed yet */
     now = rig_now_us(&r->nodes[0]);
     assert_true(now - rnode_last_heard_us(r->nodes[leader].rnode, other + 1) > 300000);
+}
+
+/* libraft asks for the snapshot in the same turn in which it has gone back to a list that may be too old. */
+TEST_ON(no_snapshot_is_taken_once_a_change_of_members_is_undone, struct rig *r)
+{
+    struct rnode *node = r->nodes[rig_elect(r)].rnode;
+    struct raft_buffer *buffers;
+    unsigned count;
+    rig_run_ms(r, 500);
+    assert_int_equal(node->fsm.snapshot(&node->fsm, &buffers, &count), 0);
+    raft_free(buffers[0].base);
+    raft_free(buffers);
+    node->change_index = node->raft.configuration_committed_index + 1;
+    assert_int_equal(node->fsm.snapshot(&node->fsm, &buffers, &count), RAFT_BUSY);
+    node->change_index = 0;
 }
