@@ -36,13 +36,14 @@ static const char full[] =
 
 static struct services_config the_services, *services = &the_services;
 static struct services_offline offline;
+static struct services_context context; /* of the last read */
 
 static const char *read_services(struct services_config *into, const char *text, const struct raft_timing *raft)
 {
     struct yaml *y = yaml_from_bytes("s.yaml", text, strlen(text));
-    struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
-                                        raft };
 
+    context =
+        (struct services_context){ { services_offline_site, services_offline_name, &offline, action_records() }, raft };
     memset(into, 0, sizeof *into);
     services_read(into, y, &context);
     return mistakes_of(y);
@@ -104,8 +105,6 @@ TEST(a_services_file_becomes_the_cores_configuration)
 /* What print forgets, apply after config show would silently drop. */
 TEST(a_printed_configuration_reads_back_byte_for_byte)
 {
-    struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
-                                        NULL };
     struct services_config *again = calloc(1, sizeof *again);
     char *text;
 
@@ -119,18 +118,14 @@ TEST(a_printed_configuration_reads_back_byte_for_byte)
 
 TEST(another_profile_in_a_printed_configuration_changes_the_numbers_that_nobody_has_set)
 {
-    struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
-                                        NULL };
     struct timing region = timing_of(PROFILE_REGION);
-    char *text, *profile;
+    char *text;
 
     expect_services("services:\n" SERVICE("app", "    timing: { fall: 9 }\n") SITE("site-a", "10.0.0.1", "")
                         SITE("site-b", "10.0.0.2", ""),
                     "");
     text = services_print(services, &context);
-    profile = strstr(text, "    profile: metro");
-    assert_non_null(profile);
-    memcpy(profile, "#   ", 4); /* the default is region */
+    strstr(text, "    profile: metro")[0] = '#'; /* the default is region */
     expect_services(text, "");
     region.probe_fall = 9;
     assert_memory_equal(&services->services[0].timing, &region, sizeof region);
@@ -140,8 +135,6 @@ TEST(another_profile_in_a_printed_configuration_changes_the_numbers_that_nobody_
 /* coordctl blanks the characters that steer a terminal, and YAML reads a bare null as nothing. */
 TEST(odd_texts_and_names_are_printed_so_that_they_read_back)
 {
-    struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
-                                        NULL };
     char *text;
 
     expect_services("services:\n" SERVICE("\"null\"", "")
@@ -168,8 +161,6 @@ static void note_change(void *ctx, const char *path, const char *before, const c
 
 TEST(a_difference_names_every_path_that_changed_and_no_other)
 {
-    struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
-                                        NULL };
     struct services_config *after = calloc(1, sizeof *after);
     struct changes changes = { "" };
 
@@ -192,8 +183,6 @@ TEST(a_difference_names_every_path_that_changed_and_no_other)
 /* Of two standbys that are equally fit, the first is promoted. */
 TEST(another_order_is_a_difference)
 {
-    struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
-                                        NULL };
     struct service_config *before = &services->services[0], *after = &services->services[1];
     struct changes changes = { "" };
 
@@ -262,7 +251,6 @@ TEST(one_server_belongs_to_one_site_of_one_service_and_one_name_too)
 
 TEST(the_longest_text_is_printed)
 {
-    struct services_context context = { { services_offline_site, services_offline_name, &offline, NULL }, NULL };
     char file[2000], *printed;
 
     text_set(file, sizeof file,
