@@ -8,6 +8,8 @@
 
 #define MESSAGES_MAX 1000u      /* a handshake has about ten; tickets and key updates count too */
 #define SERVER_MESSAGES_MAX 32u /* a server gets no tickets, and anybody may send it key updates, of 15 µs each */
+#define RECORDS_MAX 2000u       /* of handshake messages; one message could come in millions, most of them empty */
+#define COUNT_LIMIT 65536u      /* above what the last record can add to the count of messages */
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): OpenSSL fixes the signature */
 static long refuse_reads(BIO *bio, int operation, const char *bytes, size_t length, int argi, long argl, int result,
@@ -20,16 +22,19 @@ static long refuse_reads(BIO *bio, int operation, const char *bytes, size_t leng
     return -1;
 }
 
-/* The callback's argument is the count. */
+/* The callback's argument holds both counts. */
 static void on_message(int sent, int version, int type, const void *bytes, size_t length, SSL *ssl, void *argument)
 {
-    uintptr_t count = (uintptr_t)argument + 1;
+    uintptr_t messages = (uintptr_t)argument % COUNT_LIMIT, records = (uintptr_t)argument / COUNT_LIMIT;
 
     (void)version, (void)bytes, (void)length;
-    if (sent != 0 || type != SSL3_RT_HANDSHAKE)
+    if (sent != 0)
         return;
-    (void)SSL_set_msg_callback_arg(ssl, (void *)count); /* NOLINT(performance-no-int-to-ptr) */
-    if (count >= (SSL_is_server(ssl) ? SERVER_MESSAGES_MAX : MESSAGES_MAX))
+    messages += type == SSL3_RT_HANDSHAKE;
+    records += type == SSL3_RT_HEADER && SSL_in_init(ssl);
+    (void)SSL_set_msg_callback_arg(ssl,
+                                   (void *)(records * COUNT_LIMIT + messages)); /* NOLINT(performance-no-int-to-ptr) */
+    if (messages >= (SSL_is_server(ssl) ? SERVER_MESSAGES_MAX : MESSAGES_MAX) || records >= RECORDS_MAX)
         BIO_set_callback_ex(SSL_get_rbio(ssl), refuse_reads);
 }
 

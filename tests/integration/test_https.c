@@ -60,23 +60,39 @@ TEST(the_hosts_authorities_are_believed_and_not_read_for_each_request)
 }
 
 /* The server's last word is an alert, so a client that has read everything fails for another reason. */
-TEST(a_server_that_keeps_asking_for_a_handshake_is_left)
+static void expect_left_early(char *flood, size_t bytes)
 {
-    static char flood[4 * (5 + 16384) + 7];
     struct script_server server;
     char url[40];
     struct answer answer;
 
-    for (size_t i = 0; i < 4; i++)
-        memcpy(flood + i * (5 + 16384), (char[]){ 22, 3, 3, 64, 0 }, 5);
-    memcpy(flood + sizeof flood - 7, (char[]){ 21, 3, 3, 0, 2, 2, 40 }, 7);
+    memcpy(flood + bytes - 7, (char[]){ 21, 3, 3, 0, 2, 2, 40 }, 7);
     script_server_start(&server, &loop, NULL);
     server.answer = flood;
-    server.answer_bytes = sizeof flood;
+    server.answer_bytes = bytes;
     server.keep_open = true;
     text_set(url, sizeof url, "https://127.0.0.1:%u/", (unsigned)server.port);
     answer = get(url);
     script_server_stop(&server);
     assert_int_equal(answer.err.status, STATUS_UNREACHABLE);
     assert_null(strstr(answer.err.text, "alert"));
+}
+
+TEST(a_server_that_keeps_asking_for_a_handshake_is_left)
+{
+    static char flood[4 * (5 + 16384) + 7];
+
+    for (size_t i = 0; i < 4; i++)
+        memcpy(flood + i * (5 + 16384), (char[]){ 22, 3, 3, 64, 0 }, 5);
+    expect_left_early(flood, sizeof flood);
+}
+
+/* A ServerHello of 16 KiB, of which a part comes. */
+TEST(so_is_one_that_sends_a_message_in_thousands_of_records)
+{
+    static char flood[5000 * 6 + 7];
+
+    for (size_t i = 0; i < 5000; i++)
+        memcpy(flood + i * 6, (char[]){ 22, 3, 3, 0, 1, i == 0 ? 2 : i == 2 ? 64 : 0 }, 6);
+    expect_left_early(flood, sizeof flood);
 }
