@@ -17,8 +17,8 @@
 #define SEGMENT_BYTES 1200  /* with its headers below 1280, which every tunnel carries */
 #define RESEND_US_MIN 50000 /* on top of the round trip; Linux's own is 200 ms */
 #define READ_BYTES (32 * 1024)
-/* Enough for a handshake and one request. With a byte in each TLS record, a megabyte would hold the loop for 60 ms. */
-#define STRANGER_MAX_BYTES (32 * 1024)
+/* For a viewer, and a peer without a certificate: enough for a handshake and one request. With a byte in each TLS record, a megabyte would hold the loop for 60 ms. */
+#define ALLOWANCE_BYTES (32 * 1024)
 #ifndef TCP_RTO_MIN_US
 #define TCP_RTO_MIN_US 45 /* since Linux 6.15 */
 #endif
@@ -32,8 +32,8 @@ struct channel {
     } socket;
     struct tls *tls; /* NULL: plain */
     struct channel_events events;
-    size_t writes;         /* whose on_written has not come yet */
-    size_t stranger_bytes; /* received while the peer had shown no certificate */
+    size_t writes;      /* whose on_written has not come yet */
+    size_t spent_bytes; /* of the allowance */
     bool heard, ready, closing;
     bool over, broken; /* over: nothing more is read; broken: nor written */
     void (*closed)(void *ctx);
@@ -202,10 +202,10 @@ static void on_read_tls(struct channel *c, size_t received)
     enum status status = decrypt(c, received, &length, &err);
     enum status sent = put_out(c, NULL, 0); /* the handshake's next message, or why there is none */
     c->ready = tls_established(c->tls);
-    c->stranger_bytes += tls_peer(c->tls)->kind == TLS_NOBODY ? received : 0;
-    if (status == STATUS_OK && c->stranger_bytes > STRANGER_MAX_BYTES)
-        status = error_set(&err, STATUS_REFUSED, "it has sent more than %d KiB without a certificate",
-                           STRANGER_MAX_BYTES / 1024);
+    c->spent_bytes += tls_peer(c->tls)->kind == TLS_NOBODY || tls_peer(c->tls)->kind == TLS_VIEWER ? received : 0;
+    if (status == STATUS_OK && c->spent_bytes > ALLOWANCE_BYTES)
+        status = error_set(&err, STATUS_REFUSED, "it has sent more than %d KiB without ending a request",
+                           ALLOWANCE_BYTES / 1024);
     if (c->ready && !was_ready)
         c->events.ready(c->events.ctx);
     if (length > 0 && !c->over && !c->closing)
@@ -240,6 +240,11 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         on_read_tls(c, (size_t)n);
     else if (n > 0)
         c->events.bytes(c->events.ctx, c->read, (size_t)n);
+}
+
+void channel_renew_allowance(struct channel *c)
+{
+    c->spent_bytes = 0;
 }
 
 void channel_pause(struct channel *c)

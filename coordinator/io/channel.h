@@ -53,6 +53,8 @@ enum status channel_write(struct channel *c, const uint8_t *bytes, size_t length
 /* The bytes that were written and that the kernel has not taken yet. */
 size_t channel_queue_bytes(const struct channel *c);
 
+/* A viewer, or a TLS peer without a certificate, is cut off after 32 KiB on the wire. Call this when it has ended a request, and may send another. */
+void channel_renew_allowance(struct channel *c);
 /* Stop and resume reading, so that a slow owner slows the peer down. Nothing is delivered during a pause. */
 void channel_pause(struct channel *c);
 enum status channel_resume(struct channel *c);

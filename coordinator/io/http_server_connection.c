@@ -7,15 +7,17 @@
 #include "io/http_server_connection.h"
 
 #include "base/check.h"
+#include "io/clock.h"
 
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Upper bound of a request, including the framing that no callback counts: chunk sizes and extensions, empty lines. */
-#define REQUEST_MAX_BYTES (HTTP_TARGET_MAX_BYTES + HTTP_HEADERS_MAX_BYTES + HTTP_BODY_MAX_BYTES + 65536)
-#define SMALL_BODY_MAX_BYTES 65536
+/* Upper bound of a request without its body, including the framing that no callback counts: chunk sizes and extensions, empty lines. */
+#define FRAME_MAX_BYTES (HTTP_TARGET_MAX_BYTES + HTTP_HEADERS_MAX_BYTES + 65536)
+#define SMALL_BODY_MAX_BYTES 16384 /* within the channel's allowance, so that the refusal is heard */
+#define READERS_BURST_US 500000    /* of the clock, in which the readers may take half */
 
 static void connection_next(struct connection *c);
 
@@ -291,10 +293,26 @@ static bool client_has_left(const struct connection *c)
            (socket.revents & POLLHUP) != 0;
 }
 
+/* It may only read, but also what is costly to tell. */
+static bool is_reader(const struct connection *c)
+{
+    return c->request.identity.kind == TLS_VIEWER || c->request.identity.kind == TLS_NODE;
+}
+
+/* All readers together get half of the loop's time, so that the key of a scraper cannot end a lease. A freeze of the process is not charged in full. */
+static void charge_readers(struct http_server *s, int64_t begun_us)
+{
+    int64_t took_us = clock_now_us() - begun_us, from_us = begun_us - READERS_BURST_US;
+
+    s->readers_due_us = (s->readers_due_us > from_us ? s->readers_due_us : from_us) +
+                        2 * (took_us < 2 * READERS_BURST_US ? took_us : 2 * READERS_BURST_US);
+}
+
 /* Hands the complete request to the handler, which may answer at once. */
 static void dispatch(struct connection *c)
 {
     struct http_exchange *x;
+    int64_t begun_us = clock_now_us();
 
     if (client_has_left(c)) {
         http_connection_close(c);
@@ -311,6 +329,11 @@ static void dispatch(struct connection *c)
         refuse(c, 429, "too many connections of this name or role are open: close some");
         return;
     }
+    if (is_reader(c) && begun_us < c->server->readers_due_us) {
+        refuse(c, 429, "viewers have taken their share of this node's time: ask again in a second");
+        return;
+    }
+    channel_renew_allowance(c->channel);
     x = calloc(1, sizeof *x);
     ASSERT(x != NULL);
     x->server = c->server;
@@ -330,6 +353,8 @@ static void dispatch(struct connection *c)
     c->request.body = c->body != NULL ? c->body : "";
     c->request.body_bytes = c->body_bytes;
     c->server->handler(c->server->ctx, x, &c->request);
+    if (is_reader(c))
+        charge_readers(c->server, begun_us);
 }
 
 /* Parses up to the end of one request. Returns how many bytes were used. */
@@ -354,7 +379,7 @@ static size_t parse(struct connection *c, const char *bytes, size_t length)
     if (result != HPE_OK)
         refuse(c, c->refusal != 0 ? c->refusal : 400,
                c->refusal != 0 ? c->refusal_text : "the request is no well-formed HTTP");
-    else if (c->request_bytes > REQUEST_MAX_BYTES)
+    else if (c->request_bytes > FRAME_MAX_BYTES + body_max_bytes(c))
         refuse(c, 413, "the request is too long");
     return used;
 }

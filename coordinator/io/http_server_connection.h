@@ -78,7 +78,8 @@ struct http_server {
     http_handler handler;
     void *ctx;
     struct http_listener local, port;
-    struct door door; /* of the port */
+    struct door door;       /* of the port */
+    int64_t readers_due_us; /* until then viewers and nodes are refused, for the time that their requests took */
     bool closing;
     struct connection *connections;
     unsigned connection_count, exchange_count;

@@ -189,20 +189,26 @@ class Api(support.LabTest):
         self.assertEqual(codes, {"/healthz": "200", "/metrics": "403", "/v1/status": "403"})
         self.nodes[0].await_log("event=api_request_refused ")
 
-    def test_a_stranger_cannot_keep_a_node_busy_with_tiny_records(self):
+    def test_neither_a_stranger_nor_a_viewer_can_keep_a_node_busy_with_tiny_records(self):
         """Empty lines may precede a request, and no limit of HTTP counts them."""
         self.start(*self.nodes)
         host, port = self.nodes[0].api.rsplit(":", 1)
-        context = ssl.create_default_context(cafile=self.authority / "authority.crt")
-        for lines, answered in ((1000, True), (5000, False)):
+        stranger, viewer = (ssl.create_default_context(cafile=self.authority / "authority.crt") for _ in range(2))
+        viewer.load_cert_chain(self.authority / "bob/client.crt", self.authority / "bob/client.key")
+        for context, requests, lines, answered in ((stranger, 1, 1000, 1), (stranger, 1, 5000, 0), (viewer, 5, 1000, 5), (viewer, 1, 5000, 0)):
             with context.wrap_socket(socket.create_connection((host, int(port)), timeout=20), server_hostname=host) as link:
-                answer = b""
+                answers = b""
                 with contextlib.suppress(OSError):
-                    for _ in range(lines):
-                        link.send(b"\n")
-                    link.send(b"GET /healthz HTTP/1.1\r\nHost: h\r\n\r\n")
-                    answer = link.recv(4)
-                self.assertEqual(answer == b"HTTP", answered)
+                    for _ in range(requests):
+                        for _ in range(lines):
+                            link.send(b"\n")
+                        link.send(b"GET /healthz HTTP/1.1\r\nHost: h\r\n\r\n")
+                        answers += link.recv(16384)
+                self.assertEqual(answers.count(b"HTTP/1.1 "), answered)
+        with socket.create_connection(tuple(self.nodes[0].checks.rsplit(":", 1)), timeout=20) as link:
+            with contextlib.suppress(ConnectionError):  # it closes with bytes unread
+                link.sendall(b"\n" * 200_000)
+                self.assertEqual(link.recv(12), b"HTTP/1.1 413")
 
     def test_nor_with_key_updates(self):
         self.start(*self.nodes)

@@ -453,6 +453,23 @@ TEST(an_operators_address_is_no_strangers_the_next_time)
 }
 
 /* One name takes not all places of its role, and no role takes those of another. */
+TEST(viewers_that_have_taken_their_share_of_the_time_keep_no_operator_out)
+{
+    begin_port((struct http_server_options){ 0 }, node);
+    expect_answer(alice, "200 OK");
+    leave();
+    assert_int_equal(server->readers_due_us, 0);
+    expect_answer(bob, "200 OK");
+    leave();
+    assert_true(server->readers_due_us > 0);
+    server->readers_due_us = clock_now_us() + 10 * PATIENCE_US;
+    expect_answer(carol, "taken their share");
+    leave();
+    expect_answer(alice, "200 OK");
+    leave();
+    end();
+}
+
 TEST(who_has_all_his_places_is_told_and_nobody_else_is_kept_out)
 {
     struct peer *peers = calloc(HTTP_PLACES, sizeof *peers);
