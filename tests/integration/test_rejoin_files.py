@@ -42,6 +42,14 @@ class FilesTest(Pair):
         self.assertEqual(run_as_account("cat", f"{self.old.data}/server.crt").stdout.strip(), self.old.data)
         self.assert_whole()
 
+    def test_a_postgresql_auto_conf_that_is_read_only_is_named_before_anything_changes(self):
+        os.chmod(f"{self.old.data}/postgresql.auto.conf", 0o400)
+        self.assertIn("could not be pointed at a primary", self.trial())
+        self.part()
+        self.assertIn("could not be pointed at a primary", self.rejoin().stdout)
+        os.chmod(f"{self.old.data}/postgresql.auto.conf", 0o600)
+        self.assertIn("rewound; it streams", self.rejoin().stdout)
+
     def test_a_link_is_no_reason_for_a_new_copy(self):
         self.link_certificates(self.old, self.new)
         self.part()
