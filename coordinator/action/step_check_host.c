@@ -7,6 +7,8 @@
 static const char question[] =
     "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'the role of this node may not promote: "
     "correct user and dbname in conninfo, or repeat the GRANTs of setup.sql at the primary' "
+    "WHEN current_setting('allow_alter_system', true) = 'off' "
+    "THEN 'the server could not be promoted: set allow_alter_system = on, and reload it' "
     "WHEN current_setting('wal_log_hints') = 'off' AND current_setting('data_checksums') = 'off' "
     "THEN 'the server could not be rewound after a failover: set wal_log_hints = on, and restart it' "
     "WHEN current_setting('full_page_writes') = 'off' "

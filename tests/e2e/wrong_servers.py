@@ -147,6 +147,12 @@ def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) ->
     nobody_moves_it(stage, "or repeat the GRANTs of setup.sql")
     primary.execute("GRANT EXECUTE ON FUNCTION pg_promote TO coord_local", "coord")
     if standby.execute("SELECT 1 FROM pg_settings WHERE name = 'allow_alter_system'"):  # since PostgreSQL 17
+        stage.lab.await_ready()
+        with (primary.data_dir / "postgresql.conf").open("a", encoding="utf-8") as settings:
+            settings.write("allow_alter_system = off\n")
+        primary.execute("SELECT pg_reload_conf()")
+        check = subprocess.run(stage.lab.node("site-c").ctl_argv("drill", "start", "app", "--mode", "check"), capture_output=True, text=True, timeout=120, check=False)
+        stage.expect("could not be promoted: set allow_alter_system" in check.stdout, f"the check finds it at the primary, for the way home:\n{check.stdout}")
         with (standby.data_dir / "postgresql.conf").open("a", encoding="utf-8") as settings:
             settings.write("allow_alter_system = off\n")
         standby.execute("SELECT pg_reload_conf()")
