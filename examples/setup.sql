@@ -23,8 +23,8 @@ GRANT EXECUTE ON FUNCTION pg_ls_dir(text, boolean, boolean), pg_stat_file(text, 
 -- the server allows today, and postgresql.conf adds some more. Roles that are made later need a limit, too: CREATE ROLE ... CONNECTION LIMIT ...
 SELECT format('ALTER ROLE %I CONNECTION LIMIT %s', rolname, current_setting('max_connections')) FROM pg_roles
  WHERE rolcanlogin AND NOT rolsuper AND rolconnlimit = -1 AND rolname NOT IN ('coord', 'coord_local') \gexec
--- Several roles together can still fill the server. From PostgreSQL 16 on, reserved_connections prevents that.
-SELECT 'GRANT pg_use_reserved_connections TO coord' FROM pg_roles WHERE rolname = 'pg_use_reserved_connections' \gexec
+-- Several roles together can still fill the server. From PostgreSQL 16 on, reserved_connections prevents that. A rejoin must get in, too.
+SELECT 'GRANT pg_use_reserved_connections TO coord, replicator' FROM pg_roles WHERE rolname = 'pg_use_reserved_connections' \gexec
 COMMIT;
 
 -- coord has a database to itself. Any session can lock the catalogs of the database that it is in, and a server whose probes hang looks dead. The
