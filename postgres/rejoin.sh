@@ -589,7 +589,6 @@ forget_recovery_target() { [ -z "$(own_targets)" ] || sed -i "/$no_target/b; /^r
 # Fails for a setting that keeps a standby from following, or from taking logins. What forget_recovery_target will remove at a primary does not count.
 check_settings() {
     local name value
-    [[ ! -e $data/postgresql.auto.conf || -w $data/postgresql.auto.conf ]] || fail "it could not be pointed at a primary: let $(id -un) write $data/postgresql.auto.conf"
     for name in recovery_target{,_lsn,_name,_time,_xid,_timeline}; do
         if is_standby || ! grep -q "^$name\b" <<<"$(own_targets)"; then
             value=$(setting "$name")
@@ -863,6 +862,7 @@ has_more_than_was_saved() { # SAVE
 is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.signal")" != "$seal_time" ]; }
 
 check_version
+[[ ! -e $data/postgresql.auto.conf || -w $data/postgresql.auto.conf ]] || fail "it could not be pointed at a primary: let $(id -un) write $data/postgresql.auto.conf"
 [ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; check_limits; check_delay; check_hba; exit; }
 forget_needless_address
 ask_primary

@@ -49,6 +49,8 @@ class FilesTest(Pair):
         self.assertIn("could not be pointed at a primary", self.rejoin().stdout)
         os.chmod(f"{self.old.data}/postgresql.auto.conf", 0o600)
         self.assertIn("rewound; it streams", self.rejoin().stdout)
+        os.chmod(f"{self.old.data}/postgresql.auto.conf", 0o400)
+        self.assertIn("could not be pointed at a primary", self.rejoin().stdout, "nor does a standby lose its primary_conninfo")
 
     def test_a_link_is_no_reason_for_a_new_copy(self):
         self.link_certificates(self.old, self.new)
