@@ -19,7 +19,7 @@ info:
     - A POST takes its keys from the body. With a query that this file does not name, it is answered 400 and does nothing.
     - HEAD is answered as GET is, without the body. A method that a path does not have is answered 405 with `Allow`, whoever asks.
     - A role that does not suffice is answered 403, counted (`coord_api_refused_total`) and logged; a certificate that is not valid here ends the TLS handshake.
-    - On the port a name has 16 connections, and 8 of them may follow the events; whoever has all of them is answered 429, also counted and logged. So are viewers and nodes that have taken half of the node's time, though without a count.
+    - On the port a name has 16 connections, and 8 of them may follow the events; whoever has all of them is answered 429, also counted and logged. Viewers and nodes together get half of the node's time, and wait beyond that.
     - A change is answered when it was applied by the cluster and by this node: the next read at the same node shows it.
 servers:
   - { url: "http://localhost", description: the socket }

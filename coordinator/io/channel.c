@@ -17,7 +17,7 @@
 #define SEGMENT_BYTES 1200  /* with its headers below 1280, which every tunnel carries */
 #define RESEND_US_MIN 50000 /* on top of the round trip; Linux's own is 200 ms */
 #define READ_BYTES (32 * 1024)
-/* For a viewer, and a peer without a certificate: enough for a handshake and one request. With a byte in each TLS record, a megabyte would hold the loop for 60 ms. */
+/* Enough for a handshake and one request. With a byte in each TLS record, a megabyte would hold the loop for 60 ms. */
 #define ALLOWANCE_BYTES (32 * 1024)
 #ifndef TCP_RTO_MIN_US
 #define TCP_RTO_MIN_US 45 /* since Linux 6.15 */
@@ -194,6 +194,11 @@ static enum status decrypt(struct channel *c, size_t received, size_t *length, s
     return STATUS_OK;
 }
 
+static bool has_allowance(const struct channel *c)
+{
+    return tls_peer(c->tls)->kind == TLS_NOBODY || (c->events.limits_readers && tls_peer(c->tls)->kind != TLS_OPERATOR);
+}
+
 static void on_read_tls(struct channel *c, size_t received)
 {
     struct error err = ERROR_NONE;
@@ -202,7 +207,7 @@ static void on_read_tls(struct channel *c, size_t received)
     enum status status = decrypt(c, received, &length, &err);
     enum status sent = put_out(c, NULL, 0); /* the handshake's next message, or why there is none */
     c->ready = tls_established(c->tls);
-    c->spent_bytes += tls_peer(c->tls)->kind == TLS_NOBODY || tls_peer(c->tls)->kind == TLS_VIEWER ? received : 0;
+    c->spent_bytes += has_allowance(c) ? received : 0;
     if (status == STATUS_OK && c->spent_bytes > ALLOWANCE_BYTES)
         status = error_set(&err, STATUS_REFUSED, "it has sent more than %d KiB without ending a request",
                            ALLOWANCE_BYTES / 1024);
@@ -242,9 +247,12 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         c->events.bytes(c->events.ctx, c->read, (size_t)n);
 }
 
-void channel_renew_allowance(struct channel *c)
+size_t channel_renew_allowance(struct channel *c)
 {
+    size_t spent_bytes = c->spent_bytes;
+
     c->spent_bytes = 0;
+    return spent_bytes;
 }
 
 void channel_pause(struct channel *c)

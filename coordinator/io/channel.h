@@ -17,6 +17,7 @@ struct channel; /* opaque */
 /* No event is called from inside a function of this header. Inside each event the owner may close the channel or hand it to another owner. */
 struct channel_events {
     void *ctx;
+    bool limits_readers; /* viewers and nodes, too, get only the allowance of channel_renew_allowance() */
     /* The first bytes have arrived and are not processed yet. Return false to drop them, after closing the channel. May be NULL. */
     bool (*heard)(void *ctx);
     /* The TLS handshake is done. Not called without TLS: then the channel is ready at once. */
@@ -53,8 +54,8 @@ enum status channel_write(struct channel *c, const uint8_t *bytes, size_t length
 /* The bytes that were written and that the kernel has not taken yet. */
 size_t channel_queue_bytes(const struct channel *c);
 
-/* A viewer, or a TLS peer without a certificate, is cut off after 32 KiB on the wire. Call this when it has ended a request, and may send another. */
-void channel_renew_allowance(struct channel *c);
+/* A TLS peer without a certificate is cut off after 32 KiB on the wire. Call this when it has ended a request. Returns how many of those bytes it has used. */
+size_t channel_renew_allowance(struct channel *c);
 /* Stop and resume reading, so that a slow owner slows the peer down. Nothing is delivered during a pause. */
 void channel_pause(struct channel *c);
 enum status channel_resume(struct channel *c);

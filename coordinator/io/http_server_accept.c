@@ -122,6 +122,7 @@ static bool let_in(struct connection *c)
 {
     static const struct tls_options options = { .side = TLS_SERVER, .certificate_optional = true };
     const struct channel_events events = { .ctx = c,
+                                           .limits_readers = true,
                                            .heard = on_heard,
                                            .ready = on_ready,
                                            .bytes = http_connection_bytes,

@@ -17,9 +17,11 @@
 /* Upper bound of a request without its body, including the framing that no callback counts: chunk sizes and extensions, empty lines. */
 #define FRAME_MAX_BYTES (HTTP_TARGET_MAX_BYTES + HTTP_HEADERS_MAX_BYTES + 65536)
 #define SMALL_BODY_MAX_BYTES 16384 /* within the channel's allowance, so that the refusal is heard */
-#define READERS_BURST_US 500000    /* of the clock, in which the readers may take half */
+#define READERS_BURST_US 100000    /* in one stretch; well below the shortest election timeout */
+#define CHARGE_MAX_US 1000000      /* a freeze of the process is not the reader's fault */
 
 static void connection_next(struct connection *c);
+static void hand_over(struct connection *c);
 
 static void exchange_free(struct http_exchange *x)
 {
@@ -104,6 +106,8 @@ static void on_timer(uv_timer_t *timer)
         http_server_refused(c->server, c->address, "it did not end its handshake in time");
     if (c->phase == RECEIVING)
         refuse(c, 408, "the request was not complete in time");
+    else if (c->phase == ANSWERING) /* the timer runs only while the handler does not have it yet */
+        hand_over(c);
     else if ((c->phase == WRITING || c->phase == STREAMING) && queue_bytes < c->queue_bytes)
         http_connection_timer(c, c->server->options.write_timeout_ms); /* the peer is slow, but still reads */
     else
@@ -299,21 +303,53 @@ static bool is_reader(const struct connection *c)
     return c->request.identity.kind == TLS_VIEWER || c->request.identity.kind == TLS_NODE;
 }
 
-/* All readers together get half of the loop's time, so that the key of a scraper cannot end a lease. A freeze of the process is not charged in full. */
-static void charge_readers(struct http_server *s, int64_t begun_us)
+/* All readers together get half of the loop's time, so that the key of a scraper cannot end a lease. Their bytes count at what the smallest TLS records cost. */
+static void charge_readers(struct http_server *s, int64_t begun_us, size_t wire_bytes)
 {
-    int64_t took_us = clock_now_us() - begun_us, from_us = begun_us - READERS_BURST_US;
+    int64_t took_us = clock_now_us() - begun_us + (int64_t)wire_bytes / 16, from_us = begun_us - READERS_BURST_US;
 
     s->readers_due_us = (s->readers_due_us > from_us ? s->readers_due_us : from_us) +
-                        2 * (took_us < 2 * READERS_BURST_US ? took_us : 2 * READERS_BURST_US);
+                        2 * (took_us < CHARGE_MAX_US ? took_us : CHARGE_MAX_US);
 }
 
-/* Hands the complete request to the handler, which may answer at once. */
+/* Hands the request to the handler, which may answer at once. A reader may have to wait for its turn. */
+static void hand_over(struct connection *c)
+{
+    int64_t begun_us = clock_now_us();
+    struct http_exchange *x;
+    size_t wire_bytes;
+
+    c->phase = ANSWERING;
+    if (is_reader(c) && begun_us < c->server->readers_due_us) {
+        http_connection_timer(c, 1 + (uint32_t)((c->server->readers_due_us - begun_us) / 1000));
+        return;
+    }
+    wire_bytes = channel_renew_allowance(c->channel);
+    x = calloc(1, sizeof *x);
+    ASSERT(x != NULL);
+    x->server = c->server;
+    x->connection = c;
+    x->chunked = c->parser.http_major > 1 || (c->parser.http_major == 1 && c->parser.http_minor >= 1);
+    x->head = c->head;
+    c->server->exchange_count++;
+    c->exchange = x;
+    http_connection_timer(c, 0); /* the handler keeps its own deadline */
+    if (c->body != NULL)
+        c->body[c->body_bytes] = '\0';
+    c->request.method = llhttp_method_name((llhttp_method_t)c->parser.method);
+    c->request.path = c->target.path;
+    c->request.parameters = c->target.parameters;
+    c->request.parameter_count = c->target.parameter_count;
+    c->request.body = c->body != NULL ? c->body : "";
+    c->request.body_bytes = c->body_bytes;
+    c->server->handler(c->server->ctx, x, &c->request);
+    if (is_reader(c))
+        charge_readers(c->server, begun_us, wire_bytes);
+}
+
+/* The request is complete. */
 static void dispatch(struct connection *c)
 {
-    struct http_exchange *x;
-    int64_t begun_us = clock_now_us();
-
     if (client_has_left(c)) {
         http_connection_close(c);
         return;
@@ -329,32 +365,7 @@ static void dispatch(struct connection *c)
         refuse(c, 429, "too many connections of this name or role are open: close some");
         return;
     }
-    if (is_reader(c) && begun_us < c->server->readers_due_us) {
-        refuse(c, 429, "viewers have taken their share of this node's time: ask again in a second");
-        return;
-    }
-    channel_renew_allowance(c->channel);
-    x = calloc(1, sizeof *x);
-    ASSERT(x != NULL);
-    x->server = c->server;
-    x->connection = c;
-    x->chunked = c->parser.http_major > 1 || (c->parser.http_major == 1 && c->parser.http_minor >= 1);
-    x->head = c->head;
-    c->server->exchange_count++;
-    c->exchange = x;
-    c->phase = ANSWERING;
-    http_connection_timer(c, 0); /* the handler keeps its own deadline */
-    if (c->body != NULL)
-        c->body[c->body_bytes] = '\0';
-    c->request.method = llhttp_method_name((llhttp_method_t)c->parser.method);
-    c->request.path = c->target.path;
-    c->request.parameters = c->target.parameters;
-    c->request.parameter_count = c->target.parameter_count;
-    c->request.body = c->body != NULL ? c->body : "";
-    c->request.body_bytes = c->body_bytes;
-    c->server->handler(c->server->ctx, x, &c->request);
-    if (is_reader(c))
-        charge_readers(c->server, begun_us);
+    hand_over(c);
 }
 
 /* Parses up to the end of one request. Returns how many bytes were used. */

@@ -79,7 +79,7 @@ struct http_server {
     void *ctx;
     struct http_listener local, port;
     struct door door;       /* of the port */
-    int64_t readers_due_us; /* until then viewers and nodes are refused, for the time that their requests took */
+    int64_t readers_due_us; /* until then viewers and nodes wait, for the time that their requests took */
     bool closing;
     struct connection *connections;
     unsigned connection_count, exchange_count;

@@ -193,9 +193,10 @@ class Api(support.LabTest):
         """Empty lines may precede a request, and no limit of HTTP counts them."""
         self.start(*self.nodes)
         host, port = self.nodes[0].api.rsplit(":", 1)
-        stranger, viewer = (ssl.create_default_context(cafile=self.authority / "authority.crt") for _ in range(2))
+        stranger, viewer, node = (ssl.create_default_context(cafile=self.authority / "authority.crt") for _ in range(3))
+        node.load_cert_chain(self.nodes[1].certificates / "node.crt", self.nodes[1].certificates / "node.key")
         viewer.load_cert_chain(self.authority / "bob/client.crt", self.authority / "bob/client.key")
-        for context, requests, lines, answered in ((stranger, 1, 1000, 1), (stranger, 1, 5000, 0), (viewer, 5, 1000, 5), (viewer, 1, 5000, 0)):
+        for context, requests, lines, answered in ((stranger, 1, 1000, 1), (stranger, 1, 5000, 0), (viewer, 5, 1000, 5), (viewer, 1, 5000, 0), (node, 1, 5000, 0)):
             with context.wrap_socket(socket.create_connection((host, int(port)), timeout=20), server_hostname=host) as link:
                 answers = b""
                 with contextlib.suppress(OSError):

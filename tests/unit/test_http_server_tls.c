@@ -452,24 +452,25 @@ TEST(an_operators_address_is_no_strangers_the_next_time)
     assert_int_not_equal(guest.group, 0);
 }
 
-/* One name takes not all places of its role, and no role takes those of another. */
-TEST(viewers_that_have_taken_their_share_of_the_time_keep_no_operator_out)
+TEST(viewers_wait_when_they_have_taken_their_share_of_the_time_and_operators_do_not)
 {
+    int64_t due_us;
+
     begin_port((struct http_server_options){ 0 }, node);
+    due_us = server->readers_due_us = clock_now_us() + 10 * PATIENCE_US;
     expect_answer(alice, "200 OK");
     leave();
-    assert_int_equal(server->readers_due_us, 0);
-    expect_answer(bob, "200 OK");
-    leave();
-    assert_true(server->readers_due_us > 0);
-    server->readers_due_us = clock_now_us() + 10 * PATIENCE_US;
-    expect_answer(carol, "taken their share");
-    leave();
-    expect_answer(alice, "200 OK");
+    assert_int_equal(server->readers_due_us, due_us);
+    due_us = server->readers_due_us = clock_now_us() + 300000;
+    meet(bob, 0);
+    say("GET /x?key=1 HTTP/1.1\r\n\r\nGET /y HTTP/1.1\r\n\r\n");
+    wait_for("GET /y");
+    assert_true(count_of("key=1") == 1 && clock_now_us() >= due_us && server->readers_due_us > due_us);
     leave();
     end();
 }
 
+/* One name takes not all places of its role, and no role takes those of another. */
 TEST(who_has_all_his_places_is_told_and_nobody_else_is_kept_out)
 {
     struct peer *peers = calloc(HTTP_PLACES, sizeof *peers);
