@@ -146,8 +146,8 @@ def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) ->
     await_obstacle(stage, "site-b", "coordd lacks a right that a promotion needs")
     nobody_moves_it(stage, "or repeat the GRANTs of setup.sql")
     primary.execute("GRANT EXECUTE ON FUNCTION pg_promote TO coord_local", "coord")
+    stage.lab.await_ready()
     if standby.execute("SELECT 1 FROM pg_settings WHERE name = 'allow_alter_system'"):  # since PostgreSQL 17
-        stage.lab.await_ready()
         with (primary.data_dir / "postgresql.conf").open("a", encoding="utf-8") as settings:
             settings.write("allow_alter_system = off\n")
         primary.execute("SELECT pg_reload_conf()")
@@ -157,8 +157,6 @@ def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) ->
             settings.write("allow_alter_system = off\n")
         standby.execute("SELECT pg_reload_conf()")
         await_obstacle(stage, "site-b", "a promotion needs ALTER SYSTEM")
-    else:
-        stage.lab.await_ready()
     primary.execute("REVOKE coord FROM coord_local")
     await_obstacle(stage, "site-b", "PostgreSQL does not let coordd in")
 
