@@ -26,3 +26,4 @@ coord_test(test_raft_disk integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_raf
 target_compile_definitions(test_raft_disk PRIVATE FAULTFS_PATH="$<TARGET_FILE:faultfs>")
 add_dependencies(test_raft_disk faultfs)
 set_tests_properties(test_raft_disk PROPERTIES TIMEOUT 180)
+coord_test(test_raft_failed_write integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_raft_failed_write.c LINKS coord_raft)
