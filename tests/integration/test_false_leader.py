@@ -103,6 +103,10 @@ class FalseLeader(support.LabTest):
         self.a.kill()
         self.a.start()
         self.lab.until(lambda: self.a.leader() == "a1", 20, "a second start from the new log")
+        self.a.kill()
+        shutil.rmtree(log)  # as the documents advise for a log that has filled the disk
+        self.lab.until(self.nobody_writes, 20, "no write taken without a lease")
+        self.come_back(honest.name, code=1)
 
     def put_beyond_the_log(self, kept):
         """As after a false leader has cut the log of a node that had just restarted."""
