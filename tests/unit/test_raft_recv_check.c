@@ -169,16 +169,21 @@ TEST_ON(a_leader_takes_back_no_entry_of_its_own_term_after_a_restart, struct rig
     raft_free(r->raft.trail.records);
 }
 
-TEST_ON(the_log_is_not_cut_while_a_snapshot_is_being_written, struct rig *r)
+static void expect_only_a_cut_dropped(struct rig *r)
 {
-    struct raft_io_snapshot_put put = { .data = r };
     struct raft_message cuts = entry_message(25, 4, 5);
-    log_make(r);
-    assert_int_equal(rig_outer(r)->snapshot_put(rig_outer(r), 8192, &put, NULL, lib_put), 0);
     r->recv(&r->inner, &cuts);
     assert_int_equal(r->messages, 0);
     assert_null(r->refused); /* the leader has done nothing wrong */
     take(r, 30);
+}
+
+TEST_ON(the_log_is_not_cut_while_a_snapshot_is_being_written, struct rig *r)
+{
+    struct raft_io_snapshot_put put = { .data = r };
+    log_make(r);
+    assert_int_equal(rig_outer(r)->snapshot_put(rig_outer(r), 8192, &put, NULL, lib_put), 0);
+    expect_only_a_cut_dropped(r);
     r->put_cb(r->put, 0);
     r->put = NULL;
     take(r, 25);
@@ -188,12 +193,9 @@ TEST_ON(the_log_is_not_cut_while_a_snapshot_is_being_written, struct rig *r)
 TEST_ON(nor_while_entries_are_being_written, struct rig *r)
 {
     struct raft_io_append append;
-    struct raft_message cuts = entry_message(25, 4, 5);
     log_make(r);
     assert_int_equal(rig_append(r, &append), 0);
-    r->recv(&r->inner, &cuts);
-    assert_true(r->messages == 0 && r->refused == NULL);
-    take(r, 30);
+    expect_only_a_cut_dropped(r);
     r->append_cb(r->append, 0);
     r->append = NULL;
     take(r, 25);
