@@ -26,6 +26,7 @@
  * that knows no internal names would overrule a first one that is only far away. */
 #define ARES_TRY_MS 500
 #define ARES_TRIES 4
+#define SEARCH_MS 2000 /* for the search domains alone; then the name is also asked for as it is written */
 #define SYSTEM_FILE "/etc/resolv.conf"
 #define SERVERS_MAX 8 /* that are compared */
 
@@ -55,8 +56,9 @@ struct resolve {
     struct address_book *book; /* takes the answer; NULL: none */
     char in_book[ADDRESS_BOOK_NAME_MAX];
     uv_timer_t timer;
-    bool asked;   /* c-ares will call back */
-    bool closing; /* on_question_closed will */
+    unsigned asked;  /* c-ares will call back so many times */
+    bool closing;    /* on_question_closed will */
+    bool as_written; /* there is no more need for ask_as_written() */
     uint32_t timeout_ms;
     char name[HOST_TEXT_MAX];
     const char *zone; /* of name servers: the part of `name` that is asked for now */
@@ -258,7 +260,7 @@ void resolver_close(struct resolver *r, void (*closed)(void *ctx), void *ctx)
 
 static void question_free_if_idle(struct resolve *q)
 {
-    if (!q->asked && q->resolver == NULL)
+    if (q->asked == 0 && q->resolver == NULL)
         free(q);
 }
 
@@ -305,26 +307,61 @@ static void take_addresses(struct resolve_result *result, const struct ares_addr
             memcpy(&result->addresses[result->address_count++], n->ai_addr, n->ai_addrlen);
 }
 
+static void on_answer(void *ctx, int status, int timeouts, struct ares_addrinfo *info);
+
+/* It may call back before it returns (/etc/hosts). */
+static void ask_for(struct resolve *q, const char *name)
+{
+    const struct ares_addrinfo_hints hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM };
+
+    q->asked++;
+    ares_getaddrinfo(q->resolver->channel, name, NULL, &hints, on_answer, q);
+}
+
+/* With `options ndots:5`, as in a pod, the search domains come before the name itself. The servers of one of them may be in the lost site. c-ares ends its
+ * search at the first domain that fails, where glibc goes on. */
+static void ask_as_written(struct resolve *q)
+{
+    char name[HOST_TEXT_MAX + 1];
+
+    if (q->as_written)
+        return;
+    q->as_written = true;
+    text_set(name, sizeof name, "%s.", q->name);
+    ask_for(q, name);
+}
+
+static void take_failure(struct resolve *q, int status)
+{
+    if (q->err.status == STATUS_OK || q->err.status == STATUS_NOT_FOUND) /* of two failures the other says more */
+        error_set(&q->err, status_of(status), "name '%s': %s", TEXT_SHORT(q->name, 200), ares_strerror(status));
+    if (status_of(status) != STATUS_NOT_FOUND && status != ARES_ECANCELLED)
+        ask_as_written(q);
+    if (q->asked == 0)
+        question_conclude(q);
+}
+
 static void on_answer(void *ctx, int status, int timeouts, struct ares_addrinfo *info)
 {
     struct resolve *q = ctx;
+    struct resolve_result found = { 0 }, ordered;
 
     (void)timeouts;
-    q->asked = false;
+    q->asked--;
     if (status == ARES_SUCCESS)
-        take_addresses(&q->result, info);
-    if (status == ARES_SUCCESS && q->result.address_count == 0)
+        take_addresses(&found, info);
+    if (status == ARES_SUCCESS && found.address_count == 0)
         status = ARES_ENODATA;
     if (status == ARES_SUCCESS && q->book != NULL) {
-        struct resolve_result ordered;
-
-        address_book_put(q->book, q->in_book, &q->result);
+        address_book_put(q->book, q->in_book, &found);
         if (address_book_get(q->book, q->in_book, &ordered))
-            q->result = ordered;
+            found = ordered;
     }
-    if (!q->closing) {
-        if (status != ARES_SUCCESS)
-            error_set(&q->err, status_of(status), "name '%s': %s", TEXT_SHORT(q->name, 200), ares_strerror(status));
+    if (!q->closing && status != ARES_SUCCESS) {
+        take_failure(q, status);
+    } else if (!q->closing) {
+        q->result = found;
+        q->err = ERROR_NONE;
         question_conclude(q);
     }
     if (info != NULL)
@@ -366,9 +403,18 @@ static struct resolve *question_create(struct resolver *r, const char *name, uin
     return q;
 }
 
+static void on_search_slow(uv_timer_t *timer)
+{
+    struct resolve *q = timer->data;
+
+    ASSERT(uv_timer_start(timer, on_question_deadline, q->timeout_ms - SEARCH_MS, 0) == 0);
+    ask_as_written(q);
+    resolver_rearm(q->resolver);
+}
+
 static struct resolve *ask_addresses(struct resolve *q, struct address_book *book)
 {
-    const struct ares_addrinfo_hints hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM };
+    const char *last_dot = strrchr(q->name, '.');
 
     q->book = book;
     if (q->closing)
@@ -378,9 +424,10 @@ static struct resolve *ask_addresses(struct resolve *q, struct address_book *boo
         question_conclude(q); /* on_question_closed continues, later */
         return q;
     }
-    q->asked = true;
-    /* It may call back before it returns (/etc/hosts). */
-    ares_getaddrinfo(q->resolver->channel, q->name, NULL, &hints, on_answer, q);
+    q->as_written = last_dot == NULL || last_dot[1] == '\0';
+    if (q->timeout_ms > SEARCH_MS)
+        ASSERT(uv_timer_start(&q->timer, on_search_slow, SEARCH_MS, 0) == 0);
+    ask_for(q, q->name);
     resolver_rearm(q->resolver);
     return q;
 }
@@ -464,7 +511,7 @@ static void on_servers(void *ctx, int status, int timeouts, unsigned char *answe
     struct hostent *host = NULL;
 
     (void)timeouts;
-    q->asked = false;
+    q->asked--;
     if (!q->closing) {
         const char *above = strchr(q->zone, '.');
 
@@ -491,7 +538,7 @@ static void on_servers(void *ctx, int status, int timeouts, unsigned char *answe
 static void ask_servers(struct resolve *q, const char *zone)
 {
     q->zone = zone;
-    q->asked = true;
+    q->asked++;
     ares_query(q->resolver->channel, zone, ns_c_in, ns_t_ns, on_servers, q); /* may call back before it returns */
 }
 

@@ -203,6 +203,62 @@ TEST(a_silent_dns_server_costs_our_deadline_and_no_more)
     assert_int_equal(close(fd), 0);
 }
 
+/* Answers one question, if there is one. Names under `lost` get SERVFAIL or nothing; any other has the address 192.0.2.7. RFC 1035, 4.1. */
+static void answer_but_for_a_lost_domain(int fd, bool silently)
+{
+    static const uint8_t record[] = { 0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4, 192, 0, 2, 7 };
+    struct sockaddr_storage from;
+    socklen_t from_bytes = sizeof from;
+    uint8_t message[512];
+    size_t length;
+    bool lost;
+
+    if (recvfrom(fd, message, sizeof message, MSG_DONTWAIT, (struct sockaddr *)&from, &from_bytes) < 0)
+        return;
+    length = 12 + strlen((char *)message + 12) + 5;
+    lost = strstr((char *)message + 12, "lost") != NULL;
+    message[2] |= 0x80;
+    message[3] = lost ? 2 : 0;
+    message[7] = !lost && message[length - 3] == 1;
+    message[11] = 0;
+    memcpy(message + length, record, sizeof record);
+    length += message[7] * sizeof record;
+    if (!lost || !silently)
+        assert_int_equal(sendto(fd, message, length, 0, (struct sockaddr *)&from, from_bytes), length);
+}
+
+static enum status resolve_behind_a_lost_domain(const char *name, bool silently, uint32_t timeout_ms)
+{
+    char text[ADDRESS_TEXT_MAX];
+    int fd = silent_udp(text, sizeof text);
+    struct resolver *r;
+
+    assert_true(setenv("LOCALDOMAIN", "lost.test", 1) == 0 && setenv("RES_OPTIONS", "ndots:5", 1) == 0);
+    r = resolver_create(&loop, text, NULL);
+    assert_true(unsetenv("LOCALDOMAIN") == 0 && unsetenv("RES_OPTIONS") == 0);
+    reset();
+    resolve_begin(r, name, timeout_ms, on_resolved, NULL);
+    for (; o.calls == 0; usleep(1000)) {
+        answer_but_for_a_lost_domain(fd, silently);
+        (void)uv_run(&loop, UV_RUN_NOWAIT);
+    }
+    close_resolver(r);
+    assert_int_equal(close(fd), 0);
+    return o.err.status;
+}
+
+TEST(a_lost_search_domain_does_not_hide_a_name)
+{
+    char text[ADDRESS_TEXT_MAX];
+
+    assert_int_equal(resolve_behind_a_lost_domain("api.example.test", false, 2000), STATUS_OK);
+    assert_string_equal(address_text(&o.resolved.addresses[0], false, text, sizeof text), "192.0.2.7");
+    assert_int_equal(resolve_behind_a_lost_domain("api.example.test", true, 7000),
+                     STATUS_OK);                                                         /* c-ares tries for 7.5 s */
+    assert_int_not_equal(resolve_behind_a_lost_domain("db", false, WAIT_MS), STATUS_OK); /* is no top-level domain */
+    assert_int_not_equal(resolve_behind_a_lost_domain("db.lost.test", false, WAIT_MS), STATUS_OK);
+}
+
 TEST(a_dead_dns_server_is_an_error)
 {
     char text[ADDRESS_TEXT_MAX];
