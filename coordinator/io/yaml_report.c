@@ -59,6 +59,14 @@ static void print_excerpt(FILE *out, const char *line, size_t length, int column
     (void)fprintf(out, "^\n");
 }
 
+static bool is_hidden(const struct yaml *y, int line)
+{
+    for (size_t i = 0; i < y->hidden_count; i++)
+        if (y->hidden_lines[i] == line)
+            return true;
+    return false;
+}
+
 char *yaml_report(const struct yaml *y)
 {
     char *text = NULL;
@@ -76,7 +84,7 @@ char *yaml_report(const struct yaml *y)
             continue;
         }
         (void)fprintf(out, "%s:%d:%d: error: %s\n", yaml_name(y), e->line, e->column, e->text);
-        if (y->bytes != NULL && source_line(y->bytes, y->length, e->line, &line, &length))
+        if (y->bytes != NULL && !is_hidden(y, e->line) && source_line(y->bytes, y->length, e->line, &line, &length))
             print_excerpt(out, line, length, e->column);
     }
     if (y->dropped > 0)

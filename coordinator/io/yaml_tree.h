@@ -29,6 +29,8 @@ struct yaml {
     size_t origin_count, origin_capacity;
     size_t error_count, dropped;
     struct yaml_error errors[YAML_ERRORS_MAX];
+    int hidden_lines[YAML_ERRORS_MAX]; /* they may hold a secret, so no report shows them */
+    size_t hidden_count;
 };
 
 void yaml_mistake(struct yaml *y, struct place place, const char *format, ...) __attribute__((format(printf, 3, 4)));

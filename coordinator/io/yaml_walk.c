@@ -54,11 +54,49 @@ static void wrong_type(struct yaml *y, const struct field *field, struct fy_node
     yaml_mistake(y, place, "%s", err.text);
 }
 
+/* `text` is where the lines of a block begin. They belong to it only if they are indented deeper than its key or its dash. */
+static bool block_is_too_shallow(const char *file, const char *text)
+{
+    const char *header = text - 1, *first = text + strspn(text, " \r\n");
+    size_t owner, indent = 0;
+
+    while (header > file && header[-1] != '\n')
+        header--;
+    owner = strspn(header, " -");
+    if (header[owner] == '|' || header[owner] == '>') /* an item of a list */
+        while (owner > 0 && header[owner] != '-')
+            owner--;
+    while (first - indent > text && *(first - indent - 1) == ' ')
+        indent++;
+    return indent <= owner;
+}
+
+/* libfyaml 0.7 reads two valid forms wrongly, and says nothing. An empty block takes the next keys for its text. A backslash before a line's continuation
+ * becomes a space, and the last byte is lost. Returns the mistake, or NULL. */
+static const char *misread(const struct yaml *y, struct fy_node *node, const char *text)
+{
+    struct fy_token *token = fy_node_get_scalar_token(node);
+    enum fy_node_style style = fy_node_get_style(node);
+    size_t begin = fy_token_start_mark(token)->input_pos, end = fy_token_end_mark(token)->input_pos, run = 0;
+
+    if (begin == 0 || end > y->length)
+        return NULL;
+    if ((style == FYNS_LITERAL || style == FYNS_FOLDED) && text[strspn(text, "\n")] != '\0' &&
+        block_is_too_shallow(y->bytes, y->bytes + begin))
+        return "the block before this line is empty; give it a text, indented deeper than its key";
+    for (size_t at = begin; style == FYNS_DOUBLE_QUOTED && at < end; at++) {
+        if ((y->bytes[at] == '\n' || y->bytes[at] == '\r') && run > 1 && run % 2 == 1)
+            return "a line cannot be continued directly after a backslash; break it elsewhere";
+        run = y->bytes[at] == '\\' ? run + 1 : 0;
+    }
+    return NULL;
+}
+
 /* The scalar's text when the node is one that we read: not null, no alias, no tag, no NUL inside. Else NULL, and the mistake is recorded. */
 static const char *scalar_text(struct yaml *y, const struct field *field, struct fy_node *node, struct place place)
 {
     size_t length = 0;
-    const char *text;
+    const char *text, *wrong;
 
     if (node != NULL && fy_node_is_alias(node)) {
         yaml_mistake(y, place, "key '%s': aliases are not read; write the value out", field->key);
@@ -77,7 +115,10 @@ static const char *scalar_text(struct yaml *y, const struct field *field, struct
         yaml_mistake(y, place, "key '%s': the text holds a NUL character", field->key);
         return NULL;
     }
-    return text;
+    wrong = misread(y, node, text);
+    if (wrong != NULL)
+        yaml_mistake(y, place, "key '%s': %s", field->key, wrong);
+    return wrong == NULL ? text : NULL;
 }
 
 static void note_origin(struct yaml *y, const char *member, size_t size, struct place place)
@@ -119,6 +160,13 @@ static void store_enum(struct yaml *y, const struct field *field, const char *te
                  nearest != NULL ? "'?" : "");
 }
 
+static void refuse_value(struct yaml *y, const struct field *field, struct place place, const struct error *err)
+{
+    if (shape_hides(field->shape) && y->hidden_count < YAML_ERRORS_MAX)
+        y->hidden_lines[y->hidden_count++] = place.line;
+    yaml_mistake(y, place, "%s", err->text);
+}
+
 /* One scalar; `node` is NULL for a fallback, whose text our own tables hold. */
 static void store_scalar(struct yaml *y, const struct field *field, struct fy_node *node, const char *text,
                          struct place place, void *at)
@@ -136,7 +184,7 @@ static void store_scalar(struct yaml *y, const struct field *field, struct fy_no
         yaml_mistake(y, place, "key '%s': expected a whole number, got the quoted text '%s'; write it without quotes",
                      field->key, TEXT_SHORT(text, 40));
     else if (field_put_written(field, text, at, &err) != STATUS_OK)
-        yaml_mistake(y, place, "%s", err.text);
+        refuse_value(y, field, place, &err);
 }
 
 static void walk_mapping(struct yaml *y, const struct record *record, struct fy_node *node, struct place place,

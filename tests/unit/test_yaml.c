@@ -2,6 +2,7 @@
 #include "base/field.h"
 #include "io/yaml.h"
 #include "tests/test.h"
+#include "yaml_fixture.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -9,6 +10,7 @@
 struct inner {
     char name[8];
     uint16_t port;
+    char url[32];
 };
 struct sample {
     char name[16];
@@ -27,6 +29,7 @@ static const char *const colors[] = { "red", "green", "blue", NULL };
 static const struct field inner_fields[] = {
     FIELD(inner, name, "name", TEXT, .required = true),
     FIELD(inner, port, "port", INT, .min = 1, .max = 65535, .fallback = "80"),
+    FIELD(inner, url, "url", TEXT, .shape = &shape_url),
 };
 static const struct record inner_record = RECORD("inner", inner_fields);
 static const struct field fields[] = {
@@ -179,6 +182,29 @@ TEST(duplicates_aliases_tags_and_second_documents_are_refused)
     expect("name: x\n\"name\\0\": y\n", "f.yaml:2:1: error: a key must be a word\n    \"name\\0\": y\n    ^\n");
     expect("name: x\n---\nname: y\n",
            "f.yaml:3:1: error: a second document begins here; one per file\n    name: y\n    ^\n");
+}
+
+TEST(what_the_library_would_read_wrongly_is_refused)
+{
+    assert_says(mistakes_of(walk("name: x\none:\n  name: |\n  port: 1\n")),
+                "4:1: key 'name': the block before this line is empty");
+    assert_says(mistakes_of(walk("name: x\nitems:\n  - name: >-\n\n    url: a\n")),
+                "the block before this line is empty");
+    assert_says(mistakes_of(walk("name: x\nwords:\n  - |\n  - b\n")), "the block before this line is empty");
+    assert_says(mistakes_of(walk("name: \"a\\\\\\\n  d 10\"\n")),
+                "1:7: key 'name': a line cannot be continued directly after");
+    expect("name: \"a\\\\\n  b\\\n  c\"\nwords:\n  - >-\n    d\nitems:\n  - name: |-\n     e\n", "");
+    assert_string_equal(out.name, "a\\ bc");
+    assert_string_equal(out.words[0], "d");
+    assert_string_equal(out.items[0].name, "e");
+}
+
+TEST(a_line_that_may_hold_a_secret_is_not_shown)
+{
+    expect("name: x\none: { url: \"http://u:hunter2@x/\", name: a, port: 0 }\n",
+           "f.yaml:2:13: error: key 'url': expected a URL (http://host:port/path) without a password or a ${VARIABLE}, "
+           "got another text\n"
+           "f.yaml:2:51: error: key 'port': 0 is out of range; expected 1 to 65535\n");
 }
 
 TEST(broken_syntax_has_a_place)
