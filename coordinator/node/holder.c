@@ -1,4 +1,4 @@
-#include "node/holder.h"
+#include "node/holder_parts.h"
 
 #include <string.h>
 
@@ -6,7 +6,6 @@
 #include "core/partner.h"
 
 #define IDLE_US (1000 * INT64_C(1000)) /* how often a service without a lease of ours is looked at */
-#define SILENCES 2                     /* missed answers before the guard counts as silent: one may be a short stall */
 #define CHECKPOINT_BYTES 256           /* after a clean shutdown a guard tells where the last record begins */
 
 void holder_init(struct holder *h, node_id self, uint64_t first_token, const struct holder_ops *ops)
@@ -38,8 +37,7 @@ static bool acts(const struct holder *h, const struct state *s)
     return h->acts_from != 0 && s->applied_index >= h->acts_from;
 }
 
-/* The site at which this node executes the service; SITE_NONE when it does not, or may not act yet. */
-static site_id executes_at(const struct holder *h, const struct state *s, const struct service *svc)
+site_id holder_site(const struct holder *h, const struct state *s, const struct service *svc)
 {
     int slot = state_member_slot(s, h->self);
     site_id site = slot >= 0 ? s->members[slot].site : SITE_NONE;
@@ -129,7 +127,7 @@ void holder_tick(struct holder *h, const struct state *s, int64_t now_us)
     for (unsigned i = 0; i < s->service_end; i++) {
         const struct service *svc = &s->services[i];
         struct holder_service *hs = &h->services[i];
-        site_id site = hs->local ? executes_at(h, s, svc) : SITE_NONE;
+        site_id site = hs->local ? holder_site(h, s, svc) : SITE_NONE;
 
         hs->bypass_withheld = hs->bypass_withheld && site != SITE_NONE && hs->silences == 0;
         if (site == SITE_NONE)
@@ -224,12 +222,6 @@ static void follow_partner(struct holder *h, const struct service *svc, service_
     h->services[service].partner_told = tell;
 }
 
-/* `instance` is the last server life that the log knows for this lease. Promises may open no other. */
-static bool opened_by_log(const struct lease *lease, instance_id instance)
-{
-    return lease->instance_count > 0 && lease->instances[lease->instance_count - 1] == instance;
-}
-
 static void ask_promises(struct holder *h, const struct state *s, struct holder_sample *sample,
                          const struct command_renew *renew)
 {
@@ -237,125 +229,12 @@ static void ask_promises(struct holder *h, const struct state *s, struct holder_
     struct promise_ask ask = { .token = sample->token, .config_version = s->config_version, .renew = *renew };
 
     if (!service_enforced(svc) || !renew->enforcement.enforcing || renew->ttl_ms > svc->lease.ttl_ms ||
-        !opened_by_log(&svc->lease, renew->enforcement.instance))
+        !holder_opened_by_log(&svc->lease, renew->enforcement.instance))
         return;
     sample->asked_count = promise_askees(svc, sample->asked);
     sample->missing = (1u << sample->asked_count) - 1;
     for (unsigned i = 0; i < sample->asked_count; i++)
         h->ops.ask(h->ops.ctx, sample->asked[i], &ask);
-}
-
-/* Another service at this site has a database with the same system identifier as this server's. Before a rewind it is enough that it might have: a service that
- * has never had a lease has no known identifier. */
-static bool is_shared(const struct holder *h, const struct state *s, service_id service, site_id site)
-{
-    uint64_t system = h->services[service].identity.system;
-
-    for (unsigned i = 0; system != 0 && i < s->service_end; i++) {
-        const struct service *other = &s->services[i];
-
-        if (i != service && other->present &&
-            (other->mark.system == system || h->services[i].identity.system == system ||
-             (other->mark.system == 0 && h->services[service].to_be_rewritten)) &&
-            service_config_site(&other->config, site) != NULL)
-            return true;
-    }
-    return false;
-}
-
-/* The last lease was for another directory or another node, and its server may still be open. A lease for this server would say nothing about that one. The
- * directory alone does not tell: it has the same identity on a cloned disk. */
-static bool may_be_a_copy(const struct holder *h, const struct service *svc, const struct identity *id, site_id site)
-{
-    const struct enforcement *last = &svc->lease.enforcement;
-
-    if (svc->primary != site || id->instance == 0 || (service_enforced(svc) && last->enforcing))
-        return false;
-    return svc->lease.holder != h->self || (last->instance != 0 && last->directory != id->directory);
-}
-
-/* The node's file may list a copy or another service's server under this name, and the system identifier would not show that. Then the service's address decides.
- * The directory of the last lease needs no probe, so that a primary is opened at once after a restart. */
-static enum obstacle doubt(const struct holder *h, const struct state *s, service_id service, site_id site)
-{
-    const struct identity *id = &h->services[service].identity;
-    const struct lease *lease = &s->services[service].lease;
-    bool copy = may_be_a_copy(h, &s->services[service], id, site);
-
-    if (id->match == IDENTITY_SAME || !(copy || is_shared(h, s, service, site)))
-        return OBSTACLE_NONE;
-    if (id->match == IDENTITY_OTHER)
-        return OBSTACLE_OTHER_SERVICE;
-    return !copy && lease->site == site && id->directory != 0 && id->directory == lease->enforcement.directory
-               ? OBSTACLE_NONE
-               : OBSTACLE_UNCONFIRMED;
-}
-
-void holder_on_probe(struct holder *h, service_id service, instance_id instance)
-{
-    identity_on_probe(&h->services[service].identity, instance);
-}
-
-/* A server that has not answered in this directory is taken to hold the service's database: coord-rejoin refuses any other by itself. */
-void holder_on_directory(struct holder *h, const struct state *s, service_id service, directory_id directory)
-{
-    const struct service *svc = &s->services[service];
-    struct holder_service *hs = &h->services[service];
-    site_id site = executes_at(h, s, svc);
-    enum obstacle doubted;
-
-    if (site == SITE_NONE || directory == svc->views[site].led_in)
-        return;
-    if (directory != hs->identity.directory)
-        hs->identity = (struct identity){ .system = svc->mark.system, .directory = directory };
-    hs->to_be_rewritten = true;
-    doubted = doubt(h, s, service, site);
-    if (doubted != OBSTACLE_NONE)
-        hs->obstacle = doubted;
-}
-
-bool holder_doubts(const struct holder *h, service_id service)
-{
-    return obstacle_is_doubt(holder_obstacle(h, service));
-}
-
-/* No earlier lease says which server is the service's, and the one at the address may be open, or lack lease_guard. Only the lease waits: a bypass does not, or a
- * probe that cannot log in would close a primary in shadow. */
-bool holder_awaits_first_probe(const struct holder *h, const struct state *s, service_id service)
-{
-    return s->services[service].primary == SITE_NONE && h->services[service].identity.match != IDENTITY_SAME;
-}
-
-/* The mistake may as well be in the services file, and that must not close a primary. So a server that holds the lease keeps it. */
-bool holder_leaves_alone(const struct holder *h, const struct state *s, service_id service)
-{
-    const struct lease *lease = &s->services[service].lease;
-
-    return holder_doubts(h, service) &&
-           !(lease_live(lease) && opened_by_log(lease, h->services[service].identity.instance));
-}
-
-/* A person may promote a primary that has come up as a standby. Its position on the new timeline says nothing, but this life of the server still holds all that it
- * had replayed. So that earlier position is reported until the log knows the life. */
-static struct holding holding_to_report(const struct mark *mark, const struct holder_guard *guard)
-{
-    struct holding earlier = guard->replayed;
-
-    if (mark_objection(mark, &guard->holding, guard->instance) == OBSTACLE_NONE ||
-        mark_objection(mark, &earlier, guard->instance) != OBSTACLE_NONE)
-        return guard->holding;
-    earlier.in_recovery = true; /* the mark learns the life, and keeps its position */
-    return earlier;
-}
-
-static enum obstacle objection(const struct holder_service *hs, const struct mark *mark,
-                               const struct holder_guard *guard)
-{
-    struct holding has = holding_to_report(mark, guard);
-    enum obstacle by_mark = mark_objection(mark, &has, guard->instance);
-
-    return by_mark == OBSTACLE_NONE && hs->overtaken != 0 && hs->overtaken == guard->instance ? OBSTACLE_LACKS
-                                                                                              : by_mark;
 }
 
 /* A closed server streams nothing, so what was streamed is compared with what the server held at its start. But it does write WAL, and archives it: what was
@@ -380,74 +259,6 @@ static bool compare_with_partner(struct holder_service *hs, const struct service
     return sample->partner.unread || is_behind(guard, &sample->partner) || hs->overtaken == guard->instance;
 }
 
-static bool open_would_be_news(const struct holder *h, const struct state *s, const struct service *svc)
-{
-    return svc->lease.holder == h->self && svc->lease.enforcement.enforcing &&
-           service_opinion(s, svc, svc->lease.site, h->self)->obstacle != OBSTACLE_OPEN;
-}
-
-void holder_was_open(struct holder *h, const struct state *s, service_id service)
-{
-    if (!open_would_be_news(h, s, &s->services[service]))
-        return;
-    h->services[service].open_untold = true;
-    h->services[service].obstacle = OBSTACLE_OPEN;
-}
-
-/* People break the glass when there is no log. The server may crash, or be restarted without the file, before any renewal has told of it. */
-static void remember_open_guard(struct holder *h, const struct state *s, service_id service,
-                                const struct holder_guard *guard)
-{
-    const struct service *svc = &s->services[service];
-    struct holder_service *hs = &h->services[service];
-
-    if (!open_would_be_news(h, s, svc))
-        hs->open_untold = false;
-    else if (guard != NULL && guard->bypass && guard->instance != svc->lease.enforcement.instance)
-        hs->open_untold = true; /* the glass breaks only at a start */
-}
-
-/* Finds the obstacle that this node reports for its server. `guard` is NULL if the guard did not answer. */
-static void look_for_obstacle(struct holder *h, const struct state *s, service_id service, site_id site,
-                              const struct holder_guard *guard)
-{
-    const struct service *svc = &s->services[service];
-    struct holder_service *hs = &h->services[service];
-    enum obstacle doubted;
-
-    hs->silences = guard == NULL ? hs->silences + 1 : 0;
-    remember_open_guard(h, s, service, guard);
-    if (guard == NULL && hs->silences < SILENCES)
-        return;
-    hs->timeline = guard != NULL ? guard->holding.timeline : 0;
-    if (guard != NULL && guard->instance != 0)
-        identity_on_guard(&hs->identity, guard->holding.system, guard->instance, guard->directory);
-    doubted = doubt(h, s, service, site);
-    if (doubted != OBSTACLE_NONE) /* also while the server is stopped */
-        hs->obstacle = doubted;
-    else if (hs->open_untold)
-        hs->obstacle = OBSTACLE_OPEN;
-    else if (guard == NULL)
-        hs->obstacle = OBSTACLE_SILENT;
-    else if (guard->obstacle != OBSTACLE_NONE)
-        hs->obstacle = guard->obstacle;
-    else if (guard->bypass && svc->primary != site && svc->primary != SITE_NONE)
-        hs->obstacle = OBSTACLE_OPEN;
-    else
-        hs->obstacle = objection(hs, &svc->mark, guard);
-    /* Lacking writes is no obstacle for an old primary, which an operator may choose anyway, nor for a server that is still replaying after a crash. */
-    if (hs->obstacle == OBSTACLE_LACKS && (svc->primary != site || !service_enforced(svc) || guard->in_recovery))
-        hs->obstacle = OBSTACLE_NONE;
-    /* The lease needs no login, a promotion does. */
-    if (hs->obstacle == OBSTACLE_NONE && guard->login != OBSTACLE_UNKNOWN && svc->primary != site)
-        hs->obstacle = guard->login;
-}
-
-enum obstacle holder_obstacle(const struct holder *h, service_id service)
-{
-    return h->services[service].local ? h->services[service].obstacle : OBSTACLE_NO_SOCKET;
-}
-
 /* This node knows something that the log must learn before the next renewal. */
 static bool waits_for_the_log(const struct holder_service *hs)
 {
@@ -459,7 +270,7 @@ static void ask_for_lease(struct holder *h, const struct state *s, service_id se
                           const struct enforcement *report, bool in_recovery)
 {
     const struct service *svc = &s->services[service];
-    site_id site = executes_at(h, s, svc);
+    site_id site = holder_site(h, s, svc);
     struct command *c = &h->command;
     struct command_renew renew;
 
@@ -490,14 +301,14 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
     const struct service *svc = &s->services[service];
     struct holder_sample *sample = sample_by_token(&h->services[service], token);
     struct enforcement report;
-    site_id site = executes_at(h, s, svc);
+    site_id site = holder_site(h, s, svc);
     bool may_lack;
 
     if (sample == NULL || sample->submitted)
         return; /* an answer to nothing that is open */
     may_lack = guard != NULL && compare_with_partner(&h->services[service], svc, sample, guard);
     if (site != SITE_NONE)
-        look_for_obstacle(h, s, service, site, guard);
+        holder_find_obstacle(h, s, service, site, guard);
     if (site != SITE_NONE && guard == NULL)
         h->ops.server_silent(h->ops.ctx, service);
     if (guard == NULL || guard->instance == 0 || site == SITE_NONE || sample->known_index < svc->enforced_index) {
@@ -516,7 +327,7 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
                                    .known_index = sample->known_index,
                                    .machine = h->machine,
                                    .directory = guard->directory,
-                                   .holding = holding_to_report(&svc->mark, guard),
+                                   .holding = holder_holding(&svc->mark, guard),
                                    .partner = guard->partner };
     sample->instance = guard->instance;
     sample->t0_us = guard->now_us;
@@ -580,7 +391,7 @@ void holder_on_promise(struct holder *h, const struct state *s, service_id servi
 {
     const struct service *svc = &s->services[service];
     struct holder_sample *sample = sample_by_token(&h->services[service], token);
-    site_id site = executes_at(h, s, svc);
+    site_id site = holder_site(h, s, svc);
 
     if (sample == NULL || sample->missing == 0)
         return;

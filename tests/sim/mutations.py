@@ -304,7 +304,7 @@ BY_MISSED = {
         ('coordinator/node/node_watch.c', '&& !node_glass_comes_first(n)', '')),
     'open_guard_forgotten': Mutant(
         'the holder forgets that the glass was broken',
-        ('coordinator/node/holder.c', 'hs->open_untold = true;', ';')),
+        ('coordinator/node/holder_obstacle.c', 'hs->open_untold = true;', ';')),
     'renewed_before_the_glass_is_told': Mutant(
         'a renewal hides for how long the glass was broken',
         ('coordinator/node/holder.c', '|| hs->open_untold;', ';')),
