@@ -138,16 +138,38 @@ static bool send_answer(struct node *n, node_id to, const struct promise_answer 
 struct handed_on {
     struct node *node;
     node_id from;
+    struct command_renew renew;
     struct promise_answer answer;
+    bool repeated;
 };
 
+static void submit_handed_on(struct handed_on *r);
+
+/* The holder's own copy may reach the leader just before this one, and only its answer be lost. This copy is then refused, because admission has given it the
+ * report from before that one. A second copy gets the new report. */
 static void on_handed_on(void *ctx, enum status status, const struct outcome *outcome)
 {
     struct handed_on *r = ctx;
 
+    if (status == STATUS_OK && outcome->status != STATUS_OK && !r->node->closing && !r->repeated) {
+        r->repeated = true;
+        submit_handed_on(r);
+        return;
+    }
     if (status == STATUS_OK && outcome->status == STATUS_OK && !r->node->closing)
         (void)send_answer(r->node, r->from, &r->answer);
     free(r);
+}
+
+static void submit_handed_on(struct handed_on *r)
+{
+    uint32_t renew_ms = r->node->state->services[r->renew.service].config.timing.renew_ms;
+    struct command c;
+
+    command_clear(&c, COMMAND_RENEW);
+    c.renew = r->renew;
+    /* A holder's renewals come in one burst and in one order, so the same services would find no room each time. */
+    node_submit_when_room(r->node, &c, r->renew.ttl_ms, renew_ms, on_handed_on, r);
 }
 
 /* The holder reaches this node and not the leader. */
@@ -157,17 +179,15 @@ static void hand_on(struct node *n, node_id from, const struct promise_ask *ask)
     int64_t lasts_ms =
         n->state->services[ask->renew.service].lease.ttl_ms + 2 * LINK_CUT_BEATS * (int64_t)n->config.beat_ms;
     struct handed_on *r = malloc(sizeof *r);
-    struct command c;
 
     ASSERT(r != NULL);
-    *r = (struct handed_on){ n, from, { ask->renew.service, ask->token, ask->renew.epoch, PROMISE_RENEWED } };
+    *r = (struct handed_on){ .node = n,
+                             .from = from,
+                             .renew = ask->renew,
+                             .answer = { ask->renew.service, ask->token, ask->renew.epoch, PROMISE_RENEWED } };
     if (!state_heard(n->state, from))
         n->hands_on_until_us = node_now_us(n) + lasts_ms * 1000;
-    command_clear(&c, COMMAND_RENEW);
-    c.renew = ask->renew;
-    /* A holder's renewals come in one burst and in one order, so the same services would find no room each time. */
-    node_submit_when_room(n, &c, ask->renew.ttl_ms, n->state->services[ask->renew.service].config.timing.renew_ms,
-                          on_handed_on, r);
+    submit_handed_on(r);
 }
 
 /* One line per change of the answer, and one now and then. */

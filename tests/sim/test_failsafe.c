@@ -331,3 +331,26 @@ TEST(an_executor_that_was_never_asked_ends_no_promise)
     }
     assert_true(tried > 2);
 }
+
+static enum status (*send_as_usual)(void *ctx, node_id to, uint8_t type, const uint8_t *bytes, size_t length);
+
+static enum status send_but_not_to_the_holder(void *ctx, node_id to, uint8_t type, const uint8_t *bytes, size_t length)
+{
+    return to == 1 ? STATUS_UNREACHABLE : send_as_usual(ctx, to, type, bytes, length);
+}
+
+/* Raft's connection is another one, and stays. So the leader gets each renewal twice: from the holder, and handed on. */
+TEST(a_primary_goes_on_when_only_the_leaders_answers_are_lost)
+{
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct world *w = boot(create(seed, 2, 3));
+
+        assert_true(simnode_leads(w->nodes[2]));
+        for (unsigned i = 0; i < 9; i++)
+            w->net.links[i / 3][i % 3].delay_min_us = w->net.links[i / 3][i % 3].delay_max_us = 10 * SIM_US_PER_MS;
+        send_as_usual = w->nodes[2]->link.send;
+        w->nodes[2]->link.send = send_but_not_to_the_holder;
+        expect_serving(w, 20 * TTL_US, 100 * SIM_US_PER_MS);
+        end(w);
+    }
+}
