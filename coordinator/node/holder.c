@@ -103,6 +103,14 @@ static int64_t renew_us(const struct holder_service *hs, const struct service *s
     return (int64_t)(hs->renew_ms != 0 && hs->renew_ms < ms ? hs->renew_ms : ms) * 1000;
 }
 
+/* The last sample has opened nothing for as long as an election takes. timing_check() leaves time for elections, but not for a second `renew`. */
+static bool is_retry_due(const struct holder_service *hs, const struct state *s, int64_t now_us)
+{
+    int64_t asked_us = hs->samples[(hs->next_sample - 1) % HOLDER_SAMPLES_MAX].asked_us;
+
+    return asked_us > hs->opened_us && now_us - asked_us >= (int64_t)s->election_ms * 1000;
+}
+
 /* No other server may follow a new primary until a renewal has told its position (core/rejoin.c). */
 static bool promotion_is_untold(const struct service *svc, site_id site)
 {
@@ -148,7 +156,7 @@ void holder_tick(struct holder *h, const struct state *s, int64_t now_us)
             hs->inquiry.applied = true;
             hs->due_us = now_us;
         }
-        if (holds(h, svc, site) && has_news_of_partner(hs, s, svc))
+        if (holds(h, svc, site) && (has_news_of_partner(hs, s, svc) || is_retry_due(hs, s, now_us)))
             hs->due_us = now_us;
         if (holds(h, svc, site) && hs->due_us > now_us + renew_us(hs, svc)) /* apply has shortened the interval */
             hs->due_us = now_us;

@@ -332,6 +332,25 @@ TEST(an_executor_that_was_never_asked_ends_no_promise)
     assert_true(tried > 2);
 }
 
+/* The rule of timing_check() counts one `renew`, so a renewal that is lost must not cost a second one. */
+TEST(a_lost_renewal_is_repeated_before_a_long_interval_is_over)
+{
+    struct world_options options = world_options_default();
+
+    options.timing.renew_ms = 5000;
+    options.timing.ttl_ms = 6500;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct world *w = boot(create_with(seed, &options));
+
+        world_run(w, (int64_t)seed * 500 * SIM_US_PER_MS);
+        net_cut(&w->net, 0, 2, true);
+        expect_serving(w, 10 * TTL_US, 100 * SIM_US_PER_MS);
+        net_heal(&w->net);
+        expect_serving(w, 10 * TTL_US, 100 * SIM_US_PER_MS);
+        end(w);
+    }
+}
+
 static enum status (*send_as_usual)(void *ctx, node_id to, uint8_t type, const uint8_t *bytes, size_t length);
 
 static enum status send_but_not_to_the_holder(void *ctx, node_id to, uint8_t type, const uint8_t *bytes, size_t length)
