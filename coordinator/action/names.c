@@ -18,6 +18,8 @@
 #include "io/log.h"
 
 #define QUESTION_MS 1000u
+#define DELEGATION_MS                                                                                                  \
+    3000u              /* a question for each label, and each waits half a second while the first resolver is lost */
 #define REST_MS 300000 /* between two looks when all is well */
 #define AGAIN_MS_MIN 250
 #define AGAIN_MS_MAX 10000 /* while something is wrong, so that a repair shows soon */
@@ -357,7 +359,7 @@ static void go_on(struct names_look *l)
         if (l->server_count > 0)
             ask(l, AUTHORITIES);
         else
-            l->resolving = resolve_servers_begin(w->names->config.resolver, l->name, QUESTION_MS, on_servers, l);
+            l->resolving = resolve_servers_begin(w->names->config.resolver, l->name, DELEGATION_MS, on_servers, l);
         return; /* on_checked or on_servers continues */
     }
     w->look = NULL;
