@@ -8,7 +8,7 @@
  * Descriptor 3 is told, one line each: "started PID", "failed ERRNO", "exited CODE"; before a kill "signaled NUMBER", "deadline" or
  * "canceled", and after it "gone" or "stuck".
  *
- * Nothing is reaped before the end: the program's zombie keeps its process group's number from being given to somebody else. */
+ * The program is not reaped before the end: its zombie keeps its process group's number from being given to somebody else. */
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
@@ -145,7 +145,28 @@ static size_t group_signal(const struct supervisor *s, int signal_number)
     return descendants_signal(s, signal_number);
 }
 
-/* Reaps only now, at the end: leftover zombies would burden an init that does not expect them. */
+/* With `hidepid`, /proc does not list a program that has become root, but the kernel still tells its parent. Every descendant is below a child of ours. A wait
+ * without WEXITED ignores zombies. */
+static bool has_living_child(const struct supervisor *s)
+{
+    siginfo_t info;
+
+    return waitid(s->spares_daemons ? P_PGID : P_ALL, (id_t)s->program, &info, WSTOPPED | WNOHANG | WNOWAIT) == 0;
+}
+
+/* pg_ctl takes the zombie of a postmaster for a server that runs. */
+static void orphans_reap(const struct supervisor *s)
+{
+    for (;;) {
+        siginfo_t info = { .si_pid = 0 };
+
+        if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == 0 || info.si_pid == s->program)
+            return;
+        (void)waitpid(info.si_pid, NULL, 0);
+    }
+}
+
+/* Leftover zombies would burden an init that does not expect them. */
 static _Noreturn void leave(int exit_code)
 {
     while (waitpid(-1, NULL, WNOHANG) > 0)
@@ -241,7 +262,7 @@ static void kill_step(struct supervisor *s)
         s->deadline_us = clock_now_us() + (int64_t)STUCK_MS * 1000;
     }
     /* SIGKILL is repeated each time: a process may have been forking. */
-    if (group_signal(s, s->phase == PHASE_KILL ? SIGKILL : 0) == 0) {
+    if (group_signal(s, s->phase == PHASE_KILL ? SIGKILL : 0) == 0 && !has_living_child(s)) {
         tell("gone", -1);
         leave(s->exit_code);
     }
@@ -307,6 +328,7 @@ static _Noreturn void supervise(struct supervisor *s)
             on_exec(s); /* before the exit: a failed exec is an exit with a reason */
         /* Before the look at the program, or the SIGCHLD of an exit between the two would be lost. */
         bool canceled = ready > 0 && fds[0].revents != 0 && signals_take(s);
+        orphans_reap(s);
         if (s->exec_fd < 0)
             exit_check(s);
         if (canceled)

@@ -1,5 +1,7 @@
 /* io/child and coord-supervise with real processes. What is asserted is who is alive and what was reported, never how long it took. */
+#include <sched.h>
 #include <signal.h>
+#include <sys/mount.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -312,6 +314,29 @@ TEST(what_a_finished_program_left_in_the_background_lives_on)
     assert_int_equal(o.result.exit_code, 0);
     assert_true(alive(pid_from("background")));
     assert_int_equal(kill(pid_from("background"), SIGKILL), 0);
+}
+
+/* pg_ctl asks with kill -0, which a zombie passes. */
+TEST(a_daemon_that_dies_is_gone_while_its_program_still_runs)
+{
+    struct outcome o;
+
+    run_shell(&o, "pid=$(sleep 600 >/dev/null & echo $!); kill $pid; while kill -0 $pid; do sleep 0.05; done", WAIT_MS);
+    assert_int_equal(o.err.status, STATUS_OK);
+}
+
+/* An empty /proc stands for `hidepid`. What has left the group then gets no signal, as a program behind sudo gets none. */
+TEST(a_process_that_proc_hides_is_not_called_dead)
+{
+    struct outcome o;
+
+    if (unshare(CLONE_NEWNS) != 0)
+        skip();
+    assert_true(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
+                mount("none", "/proc", "tmpfs", 0, NULL) == 0);
+    run_shell(&o, "setsid sleep 600 & echo $! > $1/hidden; wait", 1500);
+    assert_true(umount("/proc") == 0 && kill(pid_from("hidden"), SIGKILL) == 0);
+    assert_says(o.err.text, "does not die of SIGKILL");
 }
 
 /* A process of its own stands for coordd; it is killed or stopped, the program under it must still end. */
