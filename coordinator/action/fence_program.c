@@ -128,9 +128,9 @@ machine_id fence_program_own_machine(const char *path)
     if (file != NULL)
         (void)fclose(file);
     if (machine == 0 && path[0] != '\0')
-        log_event(
-            LOG_LEVEL_WARNING, "machine_unknown", "path=%s fix=%s", path,
-            "a failover will wait for the lease: let coordd read an id of 16 characters or more there, and restart it");
+        log_event(LOG_LEVEL_WARNING, "machine_unknown", "path=%s fix=%s", path,
+                  "let coordd read an id of 16 characters or more there, and restart it; until then no agent that "
+                  "names a machine switches this one off");
     return machine;
 }
 
