@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/operation.h"
 
@@ -62,7 +63,7 @@ struct child *deploy_command_begin(uv_loop_t *loop, const struct child_config *c
                                    const struct allowed_program *program, const struct deploy_request *request,
                                    deploy_cb done, void *ctx)
 {
-    struct deploy_command *d = calloc(1, sizeof *d);
+    struct deploy_command *d = memory_zeroed(sizeof *d);
     char service[128], site[128], epoch[48], operation[48], argument[160];
     const char *argv[ALLOWED_WORDS_MAX + 1] = { NULL };
     const char *env[VARIABLES_OF_OURS + ALLOWED_WORDS_MAX + 1] = { service, site, epoch, operation, argument };
@@ -73,7 +74,6 @@ struct child *deploy_command_begin(uv_loop_t *loop, const struct child_config *c
                                  .last_line = program->show_output ? request->output : NULL,
                                  .last_line_bytes = OUTPUT_MAX_BYTES };
 
-    ASSERT(d != NULL);
     for (uint32_t i = 0; i < program->word_count; i++)
         argv[i] = program->run[i];
     for (uint32_t i = 0; i < program->variable_count; i++)

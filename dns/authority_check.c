@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "dns/dns_exchange.h"
 #include "dns/sentinel.h"
@@ -199,9 +200,8 @@ struct authority_check *authority_check_begin(uv_loop_t *loop, struct resolver *
                                               const struct authority_check_request *request, authority_check_cb done,
                                               void *ctx)
 {
-    struct authority_check *c = calloc(1, sizeof *c);
+    struct authority_check *c = memory_zeroed(sizeof *c);
 
-    ASSERT(c != NULL);
     ASSERT(uv_timer_init(loop, &c->timer) == 0);
     c->timer.data = c;
     c->loop = loop;

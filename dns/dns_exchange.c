@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "io/address.h"
 #include "io/clock.h"
 
@@ -257,9 +258,8 @@ struct dns_exchange *dns_exchange_begin(uv_loop_t *loop, const struct sockaddr_s
                                         const struct dns_message *message, const struct tsig_key *key,
                                         uint32_t timeout_ms, dns_exchange_cb done, void *ctx)
 {
-    struct dns_exchange *x = calloc(1, sizeof *x);
+    struct dns_exchange *x = memory_zeroed(sizeof *x);
 
-    ASSERT(x != NULL);
     ASSERT(uv_timer_init(loop, &x->timer) == 0);
     x->timer.data = x;
     x->open_count = 1;

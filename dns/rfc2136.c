@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "dns/dns_exchange.h"
 #include "io/clock.h"
@@ -510,9 +511,8 @@ static enum status request_take(struct rfc2136 *r, const struct rfc2136_request 
 struct rfc2136 *rfc2136_begin(uv_loop_t *loop, struct resolver *resolver, const struct rfc2136_request *request,
                               rfc2136_cb done, void *ctx)
 {
-    struct rfc2136 *r = malloc(sizeof *r);
+    struct rfc2136 *r = memory_uninitialized(sizeof *r);
 
-    ASSERT(r != NULL);
     *r = (struct rfc2136){ .loop = loop,
                            .resolver = resolver,
                            .server_count = request->server_count,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 
 #define STACK_BYTES (512 * 1024)
@@ -78,15 +79,13 @@ static void on_finished(uv_async_t *async)
 struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_order *order, const char *path,
                                         data_dir_job_cb done, void *ctx)
 {
-    struct data_dir_job *job = calloc(1, sizeof *job);
+    struct data_dir_job *job = memory_zeroed(sizeof *job);
     const uv_thread_options_t options = { .flags = UV_THREAD_HAS_STACK_SIZE, .stack_size = STACK_BYTES };
     uv_thread_t thread;
     int failed;
 
     /* Out of memory ends this node; the other nodes carry on. */
-    ASSERT(job != NULL);
-    job->path = strdup(path);
-    ASSERT(job->path != NULL);
+    job->path = memory_text(path);
     atomic_init(&job->owners, 2);
     atomic_init(&job->abandoned, false);
     job->order = *order;

@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "fencing/guard_answer.h"
 
@@ -305,11 +306,10 @@ __attribute__((format(printf, 6, 7))) static void begin(struct guard_client *g, 
                                                         uint32_t timeout_ms, guard_cb done, void *ctx,
                                                         const char *format, ...)
 {
-    struct guard_request *r = calloc(1, sizeof *r);
+    struct guard_request *r = memory_zeroed(sizeof *r);
     struct guard_request **place = &g->queue;
     va_list args;
 
-    ASSERT(r != NULL); /* out of memory ends this node; the other nodes carry on */
     ASSERT(!g->destroying);
     ASSERT(uv_timer_init(g->loop, &r->timer) == 0);
     g->handles_open++;

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "fencing/data_dir_job.h"
 #include "fencing/guard_client.h"
 #include "fencing/preload.h"
@@ -436,9 +437,8 @@ static void fence_step(struct local_fence *f)
 struct local_fence *local_fence_begin(uv_loop_t *loop, const struct local_fence_request *request, fence_cb done,
                                       void *ctx)
 {
-    struct local_fence *f = malloc(sizeof *f);
+    struct local_fence *f = memory_zeroed(sizeof *f);
 
-    ASSERT(f != NULL); /* out of memory ends this node; the other nodes carry on */
     *f = (struct local_fence){
         .loop = loop, .request = *request, .open_count = 2, .t0_us = clock_now_us(), .done = done, .ctx = ctx
     };

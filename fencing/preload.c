@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/libraries.h"
+#include "base/memory.h"
 #include "io/clock.h"
 
 struct preload {
@@ -92,13 +92,12 @@ static void on_options(void *ctx, const struct child_result *result, const struc
 struct preload *preload_begin(uv_loop_t *loop, const struct child_config *child, const char *bin_dir,
                               const char *data_dir, uint32_t timeout_ms, preload_cb done, void *ctx)
 {
-    struct preload *p = calloc(1, sizeof *p);
+    struct preload *p = memory_zeroed(sizeof *p);
     char options[PATH_MAX];
     /* A child process reads the file, since a read from a hung disk blocks. */
     const char *argv[] = { "cat", options, NULL };
     struct child_request request = { .argv = argv, .t0_us = clock_now_us(), .deadline_ms = timeout_ms };
 
-    ASSERT(p != NULL); /* out of memory ends this node; the other nodes carry on */
     p->loop = loop;
     p->config = *child;
     p->t0_us = request.t0_us;

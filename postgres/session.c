@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 #include "postgres/saved_settings.h"
@@ -98,11 +99,9 @@ static void on_answer(void *ctx, const struct pg_result *answer, const struct er
 
 void *session_begin(struct session_request request, size_t size_bytes, void (*step)(struct session *s))
 {
-    struct session *s = calloc(1, size_bytes);
+    struct session *s = memory_zeroed(size_bytes);
 
-    ASSERT(s != NULL); /* out of memory ends this node; the other nodes carry on */
     s->pg = pg_create(request.loop);
-    ASSERT(s->pg != NULL);
     ASSERT(uv_timer_init(request.loop, &s->timer) == 0);
     s->timer.data = s;
     s->t0_us = clock_now_us();

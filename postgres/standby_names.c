@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/pg.h"
 #include "postgres/session.h"
@@ -138,9 +139,8 @@ const char *standby_names_error(const struct standby_names *n)
 
 struct standby_names *standby_names_create(uv_loop_t *loop, const char *conninfo)
 {
-    struct standby_names *n = malloc(sizeof *n);
+    struct standby_names *n = memory_uninitialized(sizeof *n);
 
-    ASSERT(n != NULL);
     *n = (struct standby_names){ .loop = loop, .pg = pg_create(loop), .conninfo = conninfo };
     ASSERT(n->pg != NULL);
     return n;

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -55,9 +56,7 @@ struct forward {
 struct forward *forward_create(const struct forward_config *config)
 {
     ASSERT(config->node != NULL && config->link != NULL && config->now_us != NULL && config->id != 0);
-    struct forward *f = calloc(1, sizeof *f);
-    if (f == NULL)
-        return NULL;
+    struct forward *f = memory_zeroed(sizeof *f);
     f->config = *config;
     /* Distinct from those of an earlier life of this node, whose answers may still be on their way. */
     f->request_next = (uint64_t)config->now_us(config->ctx) + 1;

@@ -1,4 +1,5 @@
 #include "raft/loop_watch.h"
+#include "base/memory.h"
 
 #include <uv.h>
 
@@ -135,9 +136,7 @@ static void watch(void *arg)
 
 struct loop_watch *loop_watch_create(unsigned patience_ms, void (*stuck)(void *ctx, const char *reason), void *ctx)
 {
-    struct loop_watch *w = calloc(1, sizeof *w);
-    if (w == NULL)
-        return NULL;
+    struct loop_watch *w = memory_zeroed(sizeof *w);
     w->loop = (pid_t)syscall(SYS_gettid);
     w->patience_ms = patience_ms;
     w->stuck = stuck;

@@ -9,7 +9,7 @@
 
 struct loop_watch; /* opaque */
 
-/* To be called by the loop's thread. Watches from the first loop_watch_turn on. `stuck` comes from the watching thread, once, and must end the process. NULL: no memory, or no thread. */
+/* To be called by the loop's thread. Watches from the first loop_watch_turn on. `stuck` comes from the watching thread, once, and must end the process. NULL: no thread. */
 struct loop_watch *loop_watch_create(unsigned patience_ms, void (*stuck)(void *ctx, const char *reason), void *ctx);
 void loop_watch_turn(struct loop_watch *w); /* the loop turns; at least each heartbeat */
 void loop_watch_destroy(struct loop_watch *w);

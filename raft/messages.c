@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/memory.h"
 #include "io/log.h"
 
 #include <inttypes.h>
@@ -505,9 +506,7 @@ void messages_accept(struct messages *m, const struct hello *hello, struct chann
 struct messages *messages_create(const struct messages_config *config)
 {
     ASSERT(config->members != NULL && config->receive != NULL && config->refused != NULL);
-    struct messages *m = calloc(1, sizeof *m);
-    if (m == NULL)
-        return NULL;
+    struct messages *m = memory_zeroed(sizeof *m);
     m->config = *config;
     m->link = (struct message_link){ .ctx = m, .send = link_send };
     for (size_t i = 0; i < MESSAGES_PEERS_MAX; i++)

@@ -3,6 +3,7 @@
 #include "raft/node_uv.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 #include "io/log.h"
@@ -345,9 +346,7 @@ static enum status watches_make(struct node_uv *n, struct error *err)
 {
     n->watch = loop_watch_create(LOOP_WATCH_PATIENCE_MS, on_fatal, n);
     n->space = space_watch_create(n->config.loop, n->storage.raft_dir);
-    return n->watch != NULL && n->space != NULL
-               ? STATUS_OK
-               : error_set(err, STATUS_FAILED, "no memory, or no thread, to watch the loop and the disk");
+    return n->watch != NULL ? STATUS_OK : error_set(err, STATUS_FAILED, "no thread can be started to watch the loop");
 }
 
 static enum status transport_make(struct node_uv *n, struct error *err)
@@ -406,14 +405,8 @@ static enum status rnode_make(struct node_uv *n, struct error *err)
     return n->rnode != NULL ? STATUS_OK : err->status;
 }
 
-static enum status admit(void *ctx, node_id from, uint8_t *bytes, size_t *length, size_t capacity)
-{
-    struct node_uv *n = ctx;
-    return n->config.admit(n->config.ctx, from, bytes, length, capacity);
-}
-
 /* Our own messages have no limit on a burst: every renewal that waits must be proposed before the leader's next tick. */
-static enum status connections_make(struct node_uv *n, struct error *err)
+static void connections_make(struct node_uv *n)
 {
     struct messages_config config = { .loop = n->config.loop,
                                       .transport = n->transport,
@@ -433,10 +426,9 @@ static enum status connections_make(struct node_uv *n, struct error *err)
     config.receive = on_raft_message;
     config.removed = on_removed;
     n->raft_messages = messages_create(&config);
-    return n->messages != NULL && n->raft_messages != NULL ? STATUS_OK : error_set(err, STATUS_FAILED, "out of memory");
 }
 
-static enum status layers_make(struct node_uv *n, struct error *err)
+static void layers_make(struct node_uv *n)
 {
     struct amnesia_config amnesia = { .node = n->rnode,
                                       .tls = n->config.tls,
@@ -450,22 +442,17 @@ static enum status layers_make(struct node_uv *n, struct error *err)
     struct forward_config forward = { .node = n->rnode,
                                       .id = n->storage.identity.id,
                                       .link = messages_link(n->messages),
-                                      .ctx = n,
+                                      .ctx = n->config.ctx,
                                       .now_us = now_us,
-                                      .admit = n->config.admit != NULL ? admit : NULL };
+                                      .admit = n->config.admit };
     n->forward = forward_create(&forward);
-    return n->forward != NULL ? STATUS_OK : error_set(err, STATUS_FAILED, "out of memory");
 }
 
 struct node_uv *node_uv_create(const struct node_uv_config *config, struct error *err)
 {
     ASSERT(config->on_leadership != NULL && config->fatal != NULL && config->standing != NULL);
     ASSERT(config->on_removed != NULL);
-    struct node_uv *n = calloc(1, sizeof *n);
-    if (n == NULL) {
-        error_set(err, STATUS_FAILED, "out of memory");
-        return NULL;
-    }
+    struct node_uv *n = memory_zeroed(sizeof *n);
     n->config = *config;
     if (storage_uv_open(&n->storage, config->data_dir, err) != STATUS_OK) {
         free(n);
@@ -476,9 +463,11 @@ struct node_uv *node_uv_create(const struct node_uv_config *config, struct error
         free(n);
         return NULL;
     }
-    if (io_make(n, err) == STATUS_OK && rnode_make(n, err) == STATUS_OK && connections_make(n, err) == STATUS_OK &&
-        layers_make(n, err) == STATUS_OK)
+    if (io_make(n, err) == STATUS_OK && rnode_make(n, err) == STATUS_OK) {
+        connections_make(n);
+        layers_make(n);
         return n;
+    }
     /* Handles of libraft may be open on the loop; the process is about to end with `err`, so only the lock matters. */
     storage_uv_close(&n->storage);
     return NULL;

@@ -2,6 +2,7 @@
 #include "raft/rnode_internal.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "raft/member_list.h"
 
 #include <stdlib.h>
@@ -177,11 +178,7 @@ struct rnode *rnode_create(const struct rnode_config *config, struct error *err)
                   config->timing.heartbeat_ms, config->timing.election_ms);
         return NULL;
     }
-    struct rnode *node = calloc(1, sizeof *node);
-    if (node == NULL) {
-        error_set(err, STATUS_FAILED, "out of memory");
-        return NULL;
-    }
+    struct rnode *node = memory_zeroed(sizeof *node);
     node->config = *config;
     rnode_fsm_init(node);
     struct io_guard_config guard = { .inner = config->io,

@@ -1,6 +1,7 @@
 #include "raft/space_watch.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/log.h"
 
@@ -95,9 +96,7 @@ static void on_timer(uv_timer_t *timer)
 
 struct space_watch *space_watch_create(uv_loop_t *loop, const char *directory)
 {
-    struct space_watch *w = calloc(1, sizeof *w);
-    if (w == NULL)
-        return NULL;
+    struct space_watch *w = memory_zeroed(sizeof *w);
     text_set(w->directory, sizeof w->directory, "%s", directory);
     w->timer.data = w->look.data = w;
     look(&w->look);

@@ -11,7 +11,7 @@
 
 struct space_watch; /* opaque */
 
-/* Looks once, here: at a start the caller waits for the disk anyway. `directory` is copied. NULL: no memory. */
+/* Looks once, here: at a start the caller waits for the disk anyway. `directory` is copied. */
 struct space_watch *space_watch_create(uv_loop_t *loop, const char *directory);
 /* As it was at the last look that succeeded. */
 struct space space_watch_last(const struct space_watch *w);

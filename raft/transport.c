@@ -3,6 +3,7 @@
 #include "raft/transport.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "io/accept_pace.h"
 #include "io/address.h"
 #include "io/clock.h"
@@ -319,11 +320,7 @@ struct transport *transport_create(const struct transport_config *config, struct
         error_set(err, STATUS_INVALID, "listen: '%s' is no numeric address with a port", listen);
         return NULL;
     }
-    struct transport *t = calloc(1, sizeof *t);
-    if (t == NULL) {
-        error_set(err, STATUS_FAILED, "out of memory");
-        return NULL;
-    }
+    struct transport *t = memory_zeroed(sizeof *t);
     t->config = *config;
     t->listen = address;
     strcpy(t->address, config->address);

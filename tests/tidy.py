@@ -207,7 +207,7 @@ def check_core_purity(source: Path, build: Path) -> list[str]:
     library = build / "coordinator/core/libcoord_core.a"
     base = build / "coordinator/base/libcoord_base.a"
     asked, own = symbols(library, "--undefined-only"), symbols(library, "--defined-only")
-    allowed = CORE_MAY_CALL | own | symbols(base, "--defined-only")
+    allowed = CORE_MAY_CALL | own | {name for name in symbols(base, "--defined-only") if not name.startswith("memory_")}
     return [f"core/ calls {name}, which is not on the list" for name in sorted(asked - allowed)]
 
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "action/fence_program.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/json.h"
 
@@ -55,7 +56,7 @@ void *action_keys(const struct action *action, const struct takeover_step *step,
 {
     const char *text = step->with[0] != '\0' ? step->with : "{}";
     struct json_t *keys = json_read(text, strlen(text), err);
-    void *with = step_memory(action->with_bytes);
+    void *with = memory_zeroed(action->with_bytes);
 
     if (keys == NULL || json_to_record(keys, action->with, with, err) != STATUS_OK) {
         free(with);

@@ -7,6 +7,7 @@
 
 #include "action/message.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/plan.h"
 #include "core/stand_down.h"
@@ -89,7 +90,7 @@ static void note_result(struct checks *c)
     forget(last, a->takeover);
     if (a->result.ok)
         return;
-    last->findings[a->takeover] = found = step_memory(sizeof *found);
+    last->findings[a->takeover] = found = memory_zeroed(sizeof *found);
     last->finding_count++;
     found->beyond_drill = step != NULL && action_named(step->action)->checks_beyond_drill;
     found->stops_takeover = step != NULL && step->on_failure != ON_FAILURE_CONTINUE;
@@ -308,7 +309,7 @@ bool checks_dns_passed(const struct checks *c, service_id service)
 
 struct checks *checks_create(const struct checks_config *config)
 {
-    struct checks *c = step_memory(sizeof *c);
+    struct checks *c = memory_zeroed(sizeof *c);
 
     c->config = *config;
     c->runner.ops = (struct runner_ops){ .ctx = c, .wake = on_ended };

@@ -4,6 +4,7 @@
 
 #include "action/action.h"
 #include "action/steps.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 
@@ -120,7 +121,7 @@ void exec_cancel(struct exec *e, struct attempt *a)
 
 struct exec *exec_create(const struct step_env *env)
 {
-    struct exec *e = step_memory(sizeof *e);
+    struct exec *e = memory_zeroed(sizeof *e);
 
     e->env = *env;
     e->env.exec = e;

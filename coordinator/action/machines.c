@@ -5,6 +5,7 @@
 
 #include "action/fence_program.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 #include "io/log.h"
@@ -190,7 +191,7 @@ void machines_lack(const struct machines *m, action_lack emit, void *ctx)
 
 struct machines *machines_create(const struct machines_config *config)
 {
-    struct machines *m = step_memory(sizeof *m);
+    struct machines *m = memory_zeroed(sizeof *m);
 
     m->config = *config;
     m->timer.data = m;

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "action/step.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 #include "io/json.h"
@@ -305,7 +306,7 @@ struct message_sending *message_begin(struct http_client *http, const struct all
                                       const struct message *message, uint32_t timeout_ms, message_cb done, void *ctx,
                                       struct error *err)
 {
-    struct message_sending *m = step_memory(sizeof *m);
+    struct message_sending *m = memory_zeroed(sizeof *m);
 
     *m = (struct message_sending){ .message = *message,
                                    .client = http,

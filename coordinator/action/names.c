@@ -10,6 +10,7 @@
 
 #include "action/action.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "dns/authority_check.h"
 #include "dns/sentinel.h"
@@ -378,7 +379,7 @@ static void on_due(uv_timer_t *timer)
 
     if (site == NULL)
         return; /* names_on_state() is about to be called */
-    w->look = step_memory(sizeof *w->look);
+    w->look = memory_zeroed(sizeof *w->look);
     w->look->of = w;
     text_set(w->look->service, NAME_MAX_BYTES, "%s", svc->config.name);
     text_set(w->look->site, NAME_MAX_BYTES, "%s", state_site_name(state_of(w), site->site));
@@ -441,7 +442,7 @@ const struct names_view *names_view(const struct names *n, service_id service)
 
 struct names *names_create(const struct names_config *config)
 {
-    struct names *n = step_memory(sizeof *n);
+    struct names *n = memory_zeroed(sizeof *n);
 
     n->config = *config;
     n->open = SERVICES_MAX;

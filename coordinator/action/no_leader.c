@@ -6,6 +6,7 @@
 
 #include "action/message.h"
 #include "action/step.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 #include "io/log.h"
@@ -41,7 +42,7 @@ struct no_leader {
 
 struct no_leader *no_leader_create(struct http_client *http, const struct allowed *allowed, const struct holder *holder)
 {
-    struct no_leader *n = step_memory(sizeof *n);
+    struct no_leader *n = memory_zeroed(sizeof *n);
 
     n->http = http;
     n->allowed = allowed;

@@ -7,6 +7,7 @@
 #include "action/message.h"
 #include "action/step.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/estimate.h"
 #include "io/clock.h"
@@ -217,7 +218,7 @@ static void on_timer(uv_timer_t *timer)
 
 struct notifier *notifier_create(const struct notifier_config *config)
 {
-    struct notifier *n = step_memory(sizeof *n);
+    struct notifier *n = memory_zeroed(sizeof *n);
 
     n->config = *config;
     n->timer.data = n;

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "fencing/data_dir_job.h"
 #include "io/clock.h"
@@ -48,10 +49,9 @@ struct rejoiner {
 
 struct rejoiner *rejoiner_create(const struct rejoiner_config *config)
 {
-    struct rejoiner *r = calloc(1, sizeof *r);
+    struct rejoiner *r = memory_zeroed(sizeof *r);
     const char *beside = config->child.supervise_path, *end = strrchr(beside, '/');
 
-    ASSERT(r != NULL);
     r->config = *config;
     r->config.child.spares_daemons = true; /* a cancel must not end the standby that the program has started */
     r->trial_primary = SITE_NONE;

@@ -7,6 +7,7 @@
 
 #include "action/step.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 
@@ -234,7 +235,7 @@ void requests_say(const struct requests *r, service_id service, char *out, size_
 
 struct requests *requests_create(const struct requests_config *config)
 {
-    struct requests *r = step_memory(sizeof *r);
+    struct requests *r = memory_zeroed(sizeof *r);
 
     r->config = *config;
     r->open = 1;

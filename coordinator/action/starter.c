@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "deploy/deploy_command.h"
 #include "fencing/data_dir_job.h"
@@ -37,9 +37,8 @@ struct starter {
 
 struct starter *starter_create(const struct starter_config *config)
 {
-    struct starter *s = calloc(1, sizeof *s);
+    struct starter *s = memory_zeroed(sizeof *s);
 
-    ASSERT(s != NULL);
     s->config = *config;
     /* The server may serve, or be deep in its recovery, before the program ends. A restart of coordd must not end it. */
     s->config.child.spares_daemons = true;

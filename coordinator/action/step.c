@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "deploy/deploy_command.h"
 #include "io/clock.h"
@@ -131,14 +132,6 @@ bool step_address_ready(const struct site_config *here, struct allowed_lack *lac
     return here->publish_address[0] != '\0';
 }
 
-void *step_memory(size_t size_bytes)
-{
-    void *memory = calloc(1, size_bytes);
-
-    ASSERT(memory != NULL);
-    return memory;
-}
-
 enum status step_secret(const struct allowed *allowed, const char *name, const char *host, char *out,
                         size_t capacity_bytes, struct error *err)
 {
@@ -201,7 +194,7 @@ void step_pause_close(struct step_pause *p, void (*then)(struct attempt *a))
 static struct step_work *work_of(struct attempt *a)
 {
     if (a->work == NULL) {
-        a->work = step_memory(sizeof *a->work);
+        a->work = memory_zeroed(sizeof *a->work);
         step_pause_init(&a->work->pause, a);
     }
     return a->work;
@@ -253,7 +246,7 @@ void *step_self(struct attempt *a, size_t size_bytes, void (*release)(struct att
 {
     work_of(a)->self_bytes = size_bytes;
     a->work->release = release;
-    a->self = step_memory(size_bytes);
+    a->self = memory_zeroed(size_bytes);
     return a->self;
 }
 

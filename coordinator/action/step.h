@@ -137,8 +137,6 @@ static inline bool step_removes(const struct attempt *a)
 #define STEP_NAME_REMOVED "no record of the drill is left at %.100s"
 /* For `ready` of an action that points DNS at a site. */
 bool step_address_ready(const struct site_config *here, struct allowed_lack *lack);
-/* Zeroed memory. Aborts if there is none: such a node is of no use, and its peers go on without it. */
-void *step_memory(size_t size_bytes);
 
 /* Reads the secret that this host lists as `name`. `host` is as for allowed_secret(). The caller wipes `out`. */
 enum status step_secret(const struct allowed *allowed, const char *name, const char *host, char *out,

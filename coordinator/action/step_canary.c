@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "action/steps.h"
+#include "base/memory.h"
 #include "io/clock.h"
 #include "probe/probe_postgres.h"
 
@@ -83,7 +84,7 @@ static void begin(struct attempt *a)
     if (!step_has_local(a))
         return;
     config.conninfo = a->local->conninfo;
-    a->self = c = step_memory(sizeof *c);
+    a->self = c = memory_zeroed(sizeof *c);
     c->canary = probe_postgres_create(a->env->loop, &config);
     step_pause_init(&c->pause, a);
     step_waits(a, "an acknowledged write at %s", a->site_name);

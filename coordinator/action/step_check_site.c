@@ -5,6 +5,7 @@
 #include "action/action.h"
 #include "action/exec.h"
 #include "action/steps.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/plan.h"
 #include "io/clock.h"
@@ -142,7 +143,7 @@ static void begin(struct attempt *a)
 
     if (step_site(a) == NULL || !step_has_local(a))
         return;
-    a->self = c = step_memory(sizeof *c);
+    a->self = c = memory_zeroed(sizeof *c);
     c->runner.ops = (struct runner_ops){ .ctx = c, .wake = on_check_ended };
     step_pause_init(&c->pause, a);
     check_server(a);

@@ -8,6 +8,7 @@
 
 #include "action/step_session.h"
 #include "action/steps.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "fencing/data_dir_job.h"
 #include "fencing/local_fence.h"
@@ -164,7 +165,7 @@ static void begin(struct attempt *a)
     request.directory = a->directory;
     request.guard_socket = a->local->guard_socket;
     request.stop = a->stops || a->local->guard_socket[0] == '\0';
-    a->self = f = step_memory(sizeof *f);
+    a->self = f = memory_zeroed(sizeof *f);
     step_waits(a, "proof that the servers of %s opened in epoch %" PRIu64 " are stopped or closed", a->site_name,
                a->old_epoch);
     f->fence = local_fence_begin(a->env->loop, &request, on_fenced, a);

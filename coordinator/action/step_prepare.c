@@ -8,6 +8,7 @@
 #include "action/step_session.h"
 #include "action/steps.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "fencing/local_fence.h"
 #include "postgres/checkpoint.h"
@@ -155,7 +156,7 @@ static void begin(struct attempt *a)
     request.data_dir = a->local->data_dir;
     request.bin_dir = a->local->bin_dir;
     request.guard_socket = a->local->guard_socket;
-    a->self = p = step_memory(sizeof *p);
+    a->self = p = memory_zeroed(sizeof *p);
     step_waits(a, "the check that the server of %s can be closed", a->site_name);
     p->check = local_fence_begin(a->env->loop, &request, on_checked, a);
 }

@@ -6,6 +6,7 @@
 
 #include "action/step_session.h"
 #include "action/steps.h"
+#include "base/memory.h"
 #include "core/promotion.h"
 #include "fencing/data_dir_job.h"
 #include "fencing/guard_client.h"
@@ -175,7 +176,7 @@ static void begin(struct attempt *a)
                         a->site_name, a->node_name);
         return;
     }
-    p = step_memory(sizeof *p);
+    p = memory_zeroed(sizeof *p);
     p->a = a;
     p->guard = guard_client_create(a->env->loop, a->local->guard_socket);
     if (p->guard == NULL) {

@@ -9,6 +9,7 @@
 
 #include "action/fence_program.h"
 #include "action/steps.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/plan.h"
 #include "io/clock.h"
@@ -131,7 +132,7 @@ static void begin(struct attempt *a)
     if (old == NULL)
         return;
     second = a->second_level && old->switch_off_else_count > 0;
-    o = step_memory(sizeof *o);
+    o = memory_zeroed(sizeof *o);
     *o = (struct switch_off){ .a = a, .count = second ? old->switch_off_else_count : 1u };
     for (unsigned i = 0; i < o->count; i++) {
         const char *name = a->step == STEP_WATCHDOG ? old->watchdog_program

@@ -3,6 +3,7 @@
 #include "api/api_internal.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 
@@ -244,8 +245,7 @@ static void follow_events(struct api *api, struct http_exchange *x, const struct
         api_refuse(x, STATUS_FULL, "end one of the others", "%s", reason);
         return;
     }
-    f = calloc(1, sizeof *f);
-    ASSERT(f != NULL);
+    f = memory_zeroed(sizeof *f);
     *f = (struct follower){
         .api = api, .next = api->followers, .x = x, .last_number = since, .service = service, .who = *who
     };
@@ -402,9 +402,8 @@ int64_t api_now_ms(const struct api *api)
 struct api *api_create(uv_loop_t *loop, const struct api_hooks *hooks)
 {
     struct http_server_options options = { .on_refused = api_connection_refused };
-    struct api *api = calloc(1, sizeof *api);
+    struct api *api = memory_zeroed(sizeof *api);
 
-    ASSERT(api != NULL);
     api->loop = loop;
     api->hooks = *hooks;
     ASSERT(uv_timer_init(loop, &api->hold) == 0);

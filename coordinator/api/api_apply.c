@@ -6,6 +6,7 @@
 #include "action/action.h"
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "config/services.h"
 #include "core/fsm.h"
@@ -80,10 +81,9 @@ static void applying_free(struct applying *a)
 char *api_config_text(const struct state *s, const struct service *only)
 {
     struct services_context context = { action_site_names(s), NULL };
-    struct services_config *config = calloc(1, sizeof *config);
+    struct services_config *config = memory_zeroed(sizeof *config);
     char *yaml;
 
-    ASSERT(config != NULL);
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present && (only == NULL || only == &s->services[i]))
             config->services[config->count++] = s->services[i].config;
@@ -366,9 +366,8 @@ static void on_file_read(uv_work_t *work, int status)
 
 static struct state *copy_applied(const struct state *s)
 {
-    struct state *copy = calloc(1, sizeof *copy); /* what is not copied takes no memory */
+    struct state *copy = memory_zeroed(sizeof *copy); /* what is not copied takes no memory */
 
-    ASSERT(copy != NULL);
     memcpy(copy->sites, s->sites, sizeof copy->sites);
     copy->config_version = s->config_version;
     copy->service_end = s->service_end;
@@ -399,10 +398,9 @@ static void read_next(struct api *api)
     a->raft =
         (struct raft_timing){ .heartbeat_ms = s->election_ms / 5, .election_ms = s->election_ms }; /* as core/fsm */
     a->context = (struct services_context){ action_site_names(a->applied), &a->raft };
-    a->config = calloc(1, sizeof *a->config);
+    a->config = memory_zeroed(sizeof *a->config);
     a->differences = json_make_array();
     a->work.data = a;
-    ASSERT(a->config != NULL);
     ASSERT(uv_queue_work(api->loop, &a->work, read_file, on_file_read) == 0);
 }
 
@@ -432,12 +430,11 @@ static bool joins_queue(const struct api_call *c, struct applying *a)
 
 void api_config_apply(const struct api_call *c)
 {
-    struct applying *a = calloc(1, sizeof *a);
+    struct applying *a = memory_zeroed(sizeof *a);
     struct error err = ERROR_NONE;
     struct json_t *body = json_read(c->request->body, c->request->body_bytes, &err);
     bool queued = false;
 
-    ASSERT(a != NULL);
     a->api = c->api;
     a->x = c->x;
     a->in.base_version = NO_BASE;

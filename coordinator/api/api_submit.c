@@ -3,6 +3,7 @@
 #include "api/api_internal.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/gates.h"
 #include "io/clock.h"
@@ -224,9 +225,8 @@ static void on_submitted(void *ctx, enum status status, const struct outcome *ou
 
 static struct api_submission *held_new(const struct api_submission *submission)
 {
-    struct api_submission *held = calloc(1, sizeof *held);
+    struct api_submission *held = memory_zeroed(sizeof *held);
 
-    ASSERT(held != NULL);
     *held = *submission;
     return held;
 }

@@ -3,7 +3,7 @@
  * one. */
 #include "api/api_internal.h"
 
-#include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "config/services.h"
 
@@ -48,9 +48,8 @@ static void on_tried(void *ctx, const struct error *err)
 
 static struct trial *trial_create(struct trials *trials, bool must_fail)
 {
-    struct trial *t = calloc(1, sizeof *t);
+    struct trial *t = memory_zeroed(sizeof *t);
 
-    ASSERT(t != NULL);
     *t = (struct trial){ .trials = trials, .number = ++trials->count, .must_fail = must_fail };
     trials->open++;
     return t;
@@ -108,9 +107,8 @@ static const struct service *applied(const struct state *s, const struct service
 void api_trial(struct api *api, const struct services_config *config, api_trial_done done, void *ctx)
 {
     const struct state *s = api_state(api);
-    struct trials *trials = calloc(1, sizeof *trials);
+    struct trials *trials = memory_zeroed(sizeof *trials);
 
-    ASSERT(trials != NULL);
     *trials = (struct trials){ .open = 1, .done = done, .ctx = ctx };
     for (const struct service_config *next = config->services; next < config->services + config->count; next++) {
         const struct service *svc = applied(s, next);

@@ -3,6 +3,7 @@
 #include "config/services.h"
 
 #include "action/action.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/drill.h"
 #include "core/stand_down.h"
@@ -141,7 +142,7 @@ static void add_uses(struct uses *uses, const struct service_config *c, const st
 void services_check_targets(const struct services_config *config, struct yaml *y)
 {
     const struct service_config *const end = config->services + config->count;
-    struct uses *real = step_memory(sizeof *real);
+    struct uses *real = memory_zeroed(sizeof *real);
 
     for (const struct service_config *c = config->services; c < end; c++)
         add_uses(real, c, c->takeover, c->takeover_count);

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/field.h"
+#include "base/memory.h"
 #include "base/text.h"
 
 #include <stdio.h>
@@ -110,11 +111,10 @@ static void print_field(const struct printer *p, const struct field *f, const ch
 /* Only the numbers that differ from their defaults. With all of them in the file, a change of `profile` there would change nothing. */
 static void print_overrides(const struct printer *p, const struct field *f, const struct service_config *config)
 {
-    struct service_config *defaults = malloc(sizeof *defaults);
+    struct service_config *defaults = memory_uninitialized(sizeof *defaults);
     const char *given = (const char *)config + f->offset, *usual = (const char *)defaults + f->offset;
     struct printer inner = { 0 };
 
-    ASSERT(defaults != NULL);
     *defaults = *config;
     f->prepare(defaults);
     for (const struct field *one = f->record->fields; one < f->record->fields + f->record->field_count; one++) {

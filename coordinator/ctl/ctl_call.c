@@ -1,6 +1,6 @@
 #include "ctl/ctl.h"
 
-#include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 #include "io/http_call.h"
@@ -359,12 +359,11 @@ struct ctl_text ctl_service_path(const struct ctl *ctl, const char *rest)
 char *ctl_read_file(const struct ctl *ctl, const char *path, size_t max_bytes, int *exit_code)
 {
     FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
-    char *bytes = malloc(max_bytes + 1);
+    char *bytes = memory_uninitialized(max_bytes + 1);
     size_t length = 0;
     char too_long[40];
     const char *why = NULL;
 
-    ASSERT(bytes != NULL);
     text_set(too_long, sizeof too_long, "it has more than %zu KiB", max_bytes / 1024);
     if (file == NULL) {
         why = strerror(errno);

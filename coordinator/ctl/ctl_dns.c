@@ -4,6 +4,7 @@
 
 #include "action/route53_step.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "config/services.h"
 #include "io/address.h"
@@ -516,12 +517,11 @@ static enum status plan_all(struct plan *p, const struct json_t *config, struct 
 {
     struct services_context context = { { services_offline_site, services_offline_name, &p->sites, action_records() },
                                         NULL };
-    struct services_config *services = calloc(1, sizeof *services);
+    struct services_config *services = memory_zeroed(sizeof *services);
     const char *yaml = ctl_word(config, "yaml");
     struct yaml *y = yaml_from_bytes("the applied services file", yaml, strlen(yaml));
     enum status result;
 
-    ASSERT(services != NULL);
     services_read(services, y, &context);
     result = yaml_result(y, err);
     yaml_destroy(y);

@@ -1,7 +1,7 @@
 #include "ctl/ctl.h"
 
-#include "base/check.h"
 #include "base/field.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 #include "io/http_call.h"
@@ -85,7 +85,7 @@ static void on_wait(void *ctx)
 
 static int follow(const struct ctl *ctl, const char *target)
 {
-    struct streaming *s = calloc(1, sizeof *s);
+    struct streaming *s = memory_zeroed(sizeof *s);
     struct http_call_request request = {
         .method = "GET", .target = target, .on_data = on_data, .on_wait = on_wait, .ctx = s
     };
@@ -93,7 +93,6 @@ static int follow(const struct ctl *ctl, const char *target)
     struct error err = ERROR_NONE;
     int exit_code = CTL_OK;
 
-    ASSERT(s != NULL);
     s->ctl = ctl;
     s->request = &request;
     s->look_us = clock_now_us() + LOOK_MS * INT64_C(1000);

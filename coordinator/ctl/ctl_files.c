@@ -2,7 +2,7 @@
 #include "ctl/ctl.h"
 
 #include "action/action.h"
-#include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "config/config.h"
 #include "config/reference.h"
@@ -63,9 +63,8 @@ static struct yaml *check_file(const char *path, struct known_cluster *cluster, 
 
     *kind = "unknown";
     if (yaml_has_key(y, "services")) {
-        struct services_config *services = calloc(1, sizeof *services);
+        struct services_config *services = memory_zeroed(sizeof *services);
         struct services_context context = { known_names(cluster), cluster->known ? &cluster->raft : NULL };
-        ASSERT(services != NULL);
         *kind = "services";
         services_read(services, y, &context);
         if (cluster->known && yaml_error_count(y) == 0) {
@@ -75,8 +74,7 @@ static struct yaml *check_file(const char *path, struct known_cluster *cluster, 
             free(services);
         }
     } else if (yaml_has_key(y, "node") || yaml_has_key(y, "cluster")) {
-        struct node_config *config = calloc(1, sizeof *config);
-        ASSERT(config != NULL);
+        struct node_config *config = memory_zeroed(sizeof *config);
         *kind = "node";
         config_read(config, y);
         for (uint32_t i = 0; i < config->cluster_count && yaml_error_count(y) == 0; i++)

@@ -4,6 +4,7 @@
 
 #include "action/route53_step.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "config/services.h"
 
@@ -31,8 +32,7 @@ static void take_rights(struct rights *rights, const struct takeover_step *step)
     for (unsigned i = 0; name_at(keys, i) != NULL; i++) {
         struct right *out;
 
-        rights->items = realloc(rights->items, (rights->count + 1) * sizeof *rights->items);
-        ASSERT(rights->items != NULL);
+        rights->items = memory_resized(rights->items, (rights->count + 1) * sizeof *rights->items);
         out = &rights->items[rights->count++];
         text_set(out->zone, sizeof out->zone, "arn:aws%s:route53:::hostedzone/%s",
                  strncmp(keys->region, "cn-", 3) == 0       ? "-cn"
@@ -140,12 +140,11 @@ int ctl_iam_policy(const struct ctl *ctl)
     const struct services_context context = {
         { services_offline_site, services_offline_name, &sites, action_records() }, NULL
     };
-    struct services_config *services = calloc(1, sizeof *services);
+    struct services_config *services = memory_zeroed(sizeof *services);
     struct rights rights = { NULL, 0 };
     struct yaml *y = yaml_from_file(ctl->operands[0]);
     int code = CTL_FAILED;
 
-    ASSERT(services != NULL);
     services_read(services, y, &context);
     for (unsigned i = 0; yaml_error_count(y) == 0 && i < services->count; i++)
         for (uint8_t k = 0; k < STEP_PLACES; k++)

@@ -2,7 +2,7 @@
  * asked; any answer is final. A request goes to another server only when it surely was not received. */
 #include "ctl/ctl.h"
 
-#include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/http_call.h"
 
@@ -41,10 +41,9 @@ static void name_file(char out[PATH_MAX_BYTES], const char *given, const char *d
 
 struct ctl_remote *ctl_remote_create(const struct ctl *ctl)
 {
-    struct ctl_remote *r = calloc(1, sizeof *r);
+    struct ctl_remote *r = memory_zeroed(sizeof *r);
     char *rest, *one;
 
-    ASSERT(r != NULL);
     text_set(r->list, sizeof r->list, "%s", ctl->server);
     rest = r->list;
     while ((one = strsep(&rest, ",")) != NULL && r->server_count <= SERVERS_MAX)

@@ -2,6 +2,7 @@
 #include "ctl/ctl_report.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/sha256.h"
 #include "base/text.h"
 #include "io/http_call.h"
@@ -190,8 +191,7 @@ static void add_link(struct links *links, struct link link, const char *previous
 {
     text_set(link.previous, sizeof link.previous, "%.*s", SHA256_TEXT_BYTES - 1, previous); /* more lines may follow */
     sha256_text(text, link.digest);
-    links->all = realloc(links->all, (links->count + 1) * sizeof link);
-    ASSERT(links->all != NULL);
+    links->all = memory_resized(links->all, (links->count + 1) * sizeof link);
     links->all[links->count++] = link;
 }
 

@@ -1,6 +1,7 @@
 #include "ctl/ctl.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 
 #include <inttypes.h>
@@ -40,12 +41,10 @@ void ctl_table_row(struct ctl_table *t, const char *const *cells)
 {
     if (t->row_count == t->row_capacity) {
         t->row_capacity = t->row_capacity == 0 ? 16 : t->row_capacity * 2;
-        t->cells = realloc(t->cells, t->row_capacity * t->column_count * sizeof *t->cells);
-        ASSERT(t->cells != NULL);
+        t->cells = memory_resized(t->cells, t->row_capacity * t->column_count * sizeof *t->cells);
     }
     for (size_t i = 0; i < t->column_count; i++) {
-        char *copy = strdup(cells[i] != NULL ? cells[i] : "-");
-        ASSERT(copy != NULL);
+        char *copy = memory_text(cells[i] != NULL ? cells[i] : "-");
         text_clean(copy, strlen(copy), false);
         t->cells[t->row_count * t->column_count + i] = copy;
     }
@@ -54,9 +53,8 @@ void ctl_table_row(struct ctl_table *t, const char *const *cells)
 
 struct ctl_table *ctl_table_create(const char *const *headings, size_t column_count)
 {
-    struct ctl_table *t = calloc(1, sizeof *t);
+    struct ctl_table *t = memory_zeroed(sizeof *t);
 
-    ASSERT(t != NULL);
     ASSERT(column_count <= CTL_COLUMNS_MAX);
     t->column_count = column_count;
     ctl_table_row(t, headings);
@@ -218,9 +216,8 @@ struct ctl_text ctl_span(int64_t ms)
 
 void ctl_print_clean(FILE *out, const char *text)
 {
-    char *copy = strdup(text);
+    char *copy = memory_text(text);
 
-    ASSERT(copy != NULL);
     text_clean(copy, strlen(copy), false);
     (void)fputs(copy, out);
     free(copy);

@@ -13,6 +13,7 @@
 #include "action/fence_program.h"
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/membership.h"
 #include "io/clock.h"
@@ -391,8 +392,6 @@ static enum status create_rooms(struct daemon *d, const char *supervise_path, st
     d->exec = exec_create(&exec);
     daemon_watch_open(d, &exec.child);
     d->api = api_create(&d->loop, &hooks);
-    if (d->prober == NULL || d->api == NULL)
-        return error_set(err, STATUS_FAILED, "out of memory");
     return STATUS_OK;
 }
 
@@ -524,9 +523,8 @@ static enum status start_api(struct daemon *d, struct error *err)
 
 static struct daemon *daemon_create(const struct node_config *config)
 {
-    struct daemon *d = calloc(1, sizeof *d);
+    struct daemon *d = memory_zeroed(sizeof *d);
 
-    ASSERT(d != NULL);
     d->config = config;
     daemon_keep_open(d);
     ASSERT(uv_loop_init(&d->loop) == 0);

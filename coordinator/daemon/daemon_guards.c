@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/partner.h"
 #include "io/clock.h"
@@ -39,9 +40,8 @@ struct asked {
 
 static struct asked *asked_new(struct daemon *d, service_id service, uint64_t token)
 {
-    struct asked *a = malloc(sizeof *a);
+    struct asked *a = memory_uninitialized(sizeof *a);
 
-    ASSERT(a != NULL);
     *a = (struct asked){ .daemon = d, .service = service, .token = token };
     return a;
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/codec.h"
 #include "io/clock.h"
@@ -102,7 +103,7 @@ void daemon_try_place(void *ctx, node_id by, const struct site_config *place, bo
     } else if (by == d->config->id) {
         prober_try(d->prober, place, leads, done, done_ctx);
     } else if (message_send(d, by, MESSAGE_TRIAL_ASK, &c, bytes)) {
-        struct daemon_trial *t = step_memory(sizeof *t);
+        struct daemon_trial *t = memory_zeroed(sizeof *t);
 
         *t = (struct daemon_trial){
             .next = d->trials, .node = by, .number = number, .since_us = clock_now_us(), .done = done, .ctx = done_ctx
@@ -141,7 +142,7 @@ static void on_ask(struct daemon *d, node_id from, struct codec *c)
     codec_ask(c, &number, &place, &leads);
     if (!message_is_whole(c) || record_wrong(&postgres_record, &place) != NULL || d->trials_for_others == TRIALS_MAX)
         return;
-    t = step_memory(sizeof *t);
+    t = memory_zeroed(sizeof *t);
     *t = (struct daemon_trial){ .daemon = d, .node = from, .number = number };
     d->trials_for_others++;
     prober_try(d->prober, &place, leads, on_tried, t);

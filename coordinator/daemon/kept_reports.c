@@ -13,6 +13,7 @@
 #include <time.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/disk_file.h"
 #include "io/log.h"
@@ -124,8 +125,7 @@ static void list(uv_work_t *work)
     }
     l->listed = l->err.status == STATUS_OK;
     if (l->listed && k->count > 0 && path_of(k, k->ids[k->count - 1], path, &l->err) == STATUS_OK) {
-        text = malloc(REPORT_MAX_BYTES + 1);
-        ASSERT(text != NULL);
+        text = memory_uninitialized(REPORT_MAX_BYTES + 1);
         if (disk_file_read(path, text, REPORT_MAX_BYTES, &length, &l->err) == STATUS_OK) {
             text[length] = '\0';
             sha256_text(text, k->digest);
@@ -152,9 +152,8 @@ static void on_listed(uv_work_t *work, int status)
 
 static void list_begin(struct kept_reports *k)
 {
-    struct listing *l = calloc(1, sizeof *l);
+    struct listing *l = memory_zeroed(sizeof *l);
 
-    ASSERT(l != NULL);
     *l = (struct listing){ .kept = k, .work.data = l };
     k->busy = uv_queue_work(k->loop, &l->work, list, on_listed) == 0;
     ASSERT(k->busy);
@@ -314,8 +313,7 @@ static void write_next(struct kept_reports *k, const struct state *s)
         say_failure(k, &err);
         return;
     }
-    r = calloc(1, sizeof *r);
-    ASSERT(r != NULL);
+    r = memory_zeroed(sizeof *r);
     *r = (struct report){ .kept = k, .id = id, .text = text, .work.data = r };
     r->previous = k->count > 0 ? k->ids[k->count - 1] : 0;
     r->surplus = k->count == KEPT_REPORTS_MAX ? k->ids[0] : 0;

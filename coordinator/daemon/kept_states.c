@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/fsm.h"
 #include "io/clock.h"
@@ -112,8 +113,7 @@ enum status kept_state_read(const char *data_dir, const char *name, struct state
         return error_set(err, STATUS_NOT_FOUND, "'%s' is no state of this node", TEXT_SHORT(name, 40));
     if (path_of(data_dir, name, path, err) != STATUS_OK)
         return err->status;
-    bytes = malloc(SNAPSHOT_MAX_BYTES + 1);
-    ASSERT(bytes != NULL);
+    bytes = memory_uninitialized(SNAPSHOT_MAX_BYTES + 1);
     status = disk_file_read(path, bytes, SNAPSHOT_MAX_BYTES + 1, &length, err);
     if (status == STATUS_OK && snapshot_decode(out, bytes, length, err) != STATUS_OK)
         status = error_wrap(err, "%s", path);
@@ -231,8 +231,7 @@ void kept_states_follow(struct kept_states *k, const struct state *s, int64_t no
     if (k->writing || s->cluster_id == 0 || changes == k->written || now_us - k->since_us < KEPT_AFTER_US)
         return;
     k->since_us = now_us; /* a failed write is tried again after KEPT_AFTER_US */
-    c = malloc(sizeof *c + SNAPSHOT_MAX_BYTES);
-    ASSERT(c != NULL);
+    c = memory_uninitialized(sizeof *c + SNAPSHOT_MAX_BYTES);
     *c = (struct copy){ .kept = k, .at_s = clock_wall_ms() / 1000, .changes = changes };
     /* Raft's snapshots must fit, too. */
     ASSERT(snapshot_encode(s, c->bytes, SNAPSHOT_MAX_BYTES, &c->length) == STATUS_OK);

@@ -13,6 +13,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/fsm.h"
 #include "daemon/kept_states.h"
@@ -113,9 +114,8 @@ static void say_state(const char *name, const struct state *s)
 /* NULL: it cannot be read, and `err` says why. */
 static struct state *state_read(const struct node_config *config, const char *name, struct error *err)
 {
-    struct state *s = calloc(1, sizeof *s);
+    struct state *s = memory_zeroed(sizeof *s);
 
-    ASSERT(s != NULL);
     if (kept_state_read(config->data_dir, name, s, err) == STATUS_OK)
         return s;
     free(s);
@@ -201,8 +201,7 @@ static int recover(const struct node_config *config, const struct recover_line *
         /* A --before or a false leader may have cut the log since. No index in the state may lie in the future. */
         recovery.state_index = (state->applied_index > end->last_index ? state->applied_index : end->last_index) + 1;
         state_go_on(state, end->generation + 1, recovery.state_index);
-        recovery.state = bytes = malloc(SNAPSHOT_MAX_BYTES);
-        ASSERT(bytes != NULL);
+        recovery.state = bytes = memory_uninitialized(SNAPSHOT_MAX_BYTES);
         status = snapshot_encode(state, bytes, SNAPSHOT_MAX_BYTES, &recovery.state_bytes);
         ASSERT(status == STATUS_OK); /* it was read from such bytes */
     }

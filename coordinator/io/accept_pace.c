@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 
 static void on_closed(uv_handle_t *turn)
 {
@@ -30,8 +31,8 @@ bool accept_put_off(struct accept_pace *pace, uv_stream_t *listener, uv_connecti
     if (pace->count++ < ACCEPTS_IN_A_ROW)
         return false;
     ASSERT(pace->turn == NULL);
-    *pace = (struct accept_pace){ .turn = malloc(sizeof *pace->turn), .listener = listener, .again = again };
-    ASSERT(pace->turn != NULL && uv_idle_init(listener->loop, pace->turn) == 0);
+    *pace = (struct accept_pace){ .turn = memory_zeroed(sizeof *pace->turn), .listener = listener, .again = again };
+    ASSERT(uv_idle_init(listener->loop, pace->turn) == 0);
     pace->turn->data = pace;
     ASSERT(uv_idle_start(pace->turn, on_turn) == 0);
     return true;

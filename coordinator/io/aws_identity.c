@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/allowed.h"
 #include "io/clock.h"
@@ -204,10 +205,9 @@ static void on_element(void *ctx, const struct xml_element *e)
 
 static bool read_sts(struct identity *i, const char *body, size_t length_bytes, char *why, size_t why_bytes)
 {
-    struct sts_answer *a = calloc(1, sizeof *a);
+    struct sts_answer *a = memory_zeroed(sizeof *a);
     bool good;
 
-    ASSERT(a != NULL);
     good = xml_read(body, length_bytes, on_element, a, NULL) == STATUS_OK &&
            put_keys(&i->fresh, a->id, a->secret, a->token, a->until);
     text_set(i->new_who, sizeof i->new_who, "%s", a->arn);
@@ -467,9 +467,9 @@ static void on_tick(uv_timer_t *timer)
 
 struct aws *aws_create(uv_loop_t *loop, struct http_client *http, const struct child_config *child)
 {
-    struct aws *aws = calloc(1, sizeof *aws);
+    struct aws *aws = memory_zeroed(sizeof *aws);
 
-    ASSERT(aws != NULL && uv_timer_init(loop, &aws->timer) == 0);
+    ASSERT(uv_timer_init(loop, &aws->timer) == 0);
     aws->timer.data = aws;
     aws->http = http;
     aws->child = *child;
@@ -527,8 +527,8 @@ void aws_keep(struct aws *aws, const char *from)
 
     if (strncmp(from, AWS_FROM, sizeof AWS_FROM - 1) != 0 || find(aws, from) != NULL)
         return;
-    i = calloc(1, sizeof *i);
-    ASSERT(i != NULL && text_copy(i->from, sizeof i->from, from));
+    i = memory_zeroed(sizeof *i);
+    ASSERT(text_copy(i->from, sizeof i->from, from));
     i->aws = aws;
     i->next = aws->first;
     aws->first = i;

@@ -1,7 +1,7 @@
 #include "io/aws_source.h"
 
 #include "base/bytes.h"
-#include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/disk_file.h"
 
@@ -278,10 +278,9 @@ static enum status from_files(const char *profile, struct aws_source *out, struc
 {
     const char *named = profile[0] != '\0' ? profile : aws_variable("AWS_PROFILE");
     const char *name = named[0] != '\0' ? named : "default";
-    struct profiles *p = calloc(1, sizeof *p);
+    struct profiles *p = memory_zeroed(sizeof *p);
     enum status status = STATUS_NOT_FOUND;
 
-    ASSERT(p != NULL);
     if (read_profiles("AWS_SHARED_CREDENTIALS_FILE", "credentials", p->credentials, err) != STATUS_OK ||
         read_profiles("AWS_CONFIG_FILE", "config", p->config, err) != STATUS_OK) {
         status = err->status;

@@ -13,6 +13,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 
@@ -295,9 +296,8 @@ static bool is_set(char *const *env, const char *variable)
 
 static char *copy_of(const char *word)
 {
-    char *copy = strdup(word);
+    char *copy = memory_text(word);
 
-    ASSERT(copy != NULL);
     return copy;
 }
 
@@ -386,9 +386,8 @@ static void pipes_start(struct child *c)
 
 static struct child *child_new(uv_loop_t *loop, const struct child_config *config, const struct child_request *request)
 {
-    struct child *c = calloc(1, sizeof *c);
+    struct child *c = memory_zeroed(sizeof *c);
 
-    ASSERT(c != NULL);
     c->result.exit_code = -1;
     c->grace_ms = config->grace_ms;
     c->pace = request->can_wait ? config->pace : NULL;

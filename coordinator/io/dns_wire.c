@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 
@@ -286,8 +287,7 @@ static enum tsig_state tsig_judge(ldns_pkt *packet, const void *bytes, size_t le
     mac = ldns_rdf_new_frm_data(LDNS_RDF_TYPE_INT16_DATA, request->mac_bytes, request->mac);
     ASSERT(mac != NULL);
     /* A secondary that forwards an update gives it another id, and the primary signs the answer with the first one (RFC 8945, 4.3.2). ldns takes the bytes as they are. */
-    original = malloc(length);
-    ASSERT(original != NULL);
+    original = memory_uninitialized(length);
     memcpy(original, bytes, length);
     ldns_write_uint16(original, ldns_rdf2native_int16(ldns_rr_rdf(tsig, TSIG_RDF_ID)));
     verified = ldns_pkt_tsig_verify(packet, original, length, key->name, key->secret, mac);

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/address.h"
 #include "io/clock.h"
@@ -84,8 +85,7 @@ static size_t on_body(char *bytes, size_t one, size_t length, void *ctx)
         return CURL_WRITEFUNC_ERROR;
     if (answer->body_bytes + length + 1 > call->capacity) {
         call->capacity = (answer->body_bytes + length + 1) * 2;
-        answer->body = realloc(answer->body, call->capacity);
-        ASSERT(answer->body != NULL);
+        answer->body = memory_resized(answer->body, call->capacity);
     }
     memcpy(answer->body + answer->body_bytes, bytes, length);
     answer->body_bytes += length;
@@ -193,8 +193,8 @@ enum status http_call(const struct http_call_request *request, struct http_call_
     struct curl_slist *headers = curl_slist_append(NULL, "Content-Type: application/json");
     enum status status;
 
-    *answer = (struct http_call_answer){ .body = calloc(1, 1) };
-    ASSERT(answer->body != NULL && call.easy != NULL && headers != NULL);
+    *answer = (struct http_call_answer){ .body = memory_text("") };
+    ASSERT(call.easy != NULL && headers != NULL);
     ASSERT(curl_slist_append(headers, "Expect:") == headers);
     set_up(&call, headers);
     status = aim(&call, err);

@@ -16,6 +16,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 #include "io/http_mailing.h"
@@ -138,8 +139,7 @@ static int on_socket(CURL *easy, curl_socket_t fd, int what, void *ctx, void *wa
         return 0;
     }
     if (w == NULL) {
-        w = calloc(1, sizeof *w);
-        ASSERT(w != NULL);
+        w = memory_zeroed(sizeof *w);
         w->client = c;
         w->fd = fd;
         w->poll.data = w;
@@ -170,9 +170,8 @@ static int on_timer_wanted(CURLM *multi, long timeout_ms, void *ctx)
 
 struct http_client *http_client_create(uv_loop_t *loop, struct resolver *resolver, struct error *err)
 {
-    struct http_client *c = calloc(1, sizeof *c);
+    struct http_client *c = memory_zeroed(sizeof *c);
 
-    ASSERT(c != NULL);
     c->loop = loop;
     c->resolver = resolver;
     if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK || (c->multi = curl_multi_init()) == NULL) {
@@ -263,8 +262,7 @@ static size_t on_body(char *data, size_t size, size_t count, void *ctx)
         taken = room;
         h->response.body_cut = true;
     }
-    h->body = realloc(h->body, h->response.body_bytes + taken + 1);
-    ASSERT(h->body != NULL);
+    h->body = memory_resized(h->body, h->response.body_bytes + taken + 1);
     if (taken > 0)
         memcpy(h->body + h->response.body_bytes, data, taken);
     h->response.body_bytes += taken;
@@ -453,8 +451,7 @@ static void method_set(struct http *h, const struct http_request *request)
         return;
     }
     if (request->body != NULL) {
-        h->request_body = malloc(request->body_bytes + 1);
-        ASSERT(h->request_body != NULL);
+        h->request_body = memory_uninitialized(request->body_bytes + 1);
         memcpy(h->request_body, request->body, request->body_bytes);
         (void)curl_easy_setopt(h->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->body_bytes);
         (void)curl_easy_setopt(h->easy, CURLOPT_POSTFIELDS, h->request_body);
@@ -543,9 +540,8 @@ static void easy_set(struct http *h, const struct http_request *request)
 
 struct http *http_begin(struct http_client *client, const struct http_request *request, http_cb done, void *ctx)
 {
-    struct http *h = calloc(1, sizeof *h);
+    struct http *h = memory_zeroed(sizeof *h);
 
-    ASSERT(h != NULL);
     ASSERT(request->response_bytes_max <= HTTP_BODY_MAX);
     ASSERT(uv_timer_init(client->loop, &h->timer) == 0);
     h->timer.data = h;
@@ -553,8 +549,7 @@ struct http *http_begin(struct http_client *client, const struct http_request *r
     h->timeout_ms = request->timeout_ms;
     h->begun_us = clock_now_us();
     h->body_bytes_max = request->response_bytes_max;
-    h->body = malloc(1); /* for the NUL; on_body makes it longer */
-    ASSERT(h->body != NULL);
+    h->body = memory_uninitialized(1); /* for the NUL; on_body makes it longer */
     h->done = done;
     h->ctx = ctx;
     client->open_requests++;

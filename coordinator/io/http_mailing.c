@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/shape.h"
 #include "base/text.h"
 
@@ -57,10 +58,9 @@ static int on_line(CURL *easy, curl_infotype type, char *line, size_t length, vo
 struct http_mailing *http_mailing_create(CURL *easy, const struct http_request *request, const char *host,
                                          const atomic_bool *closing)
 {
-    struct http_mailing *m = calloc(1, sizeof *m + 2 * request->body_bytes);
+    struct http_mailing *m = memory_zeroed(sizeof *m + 2 * request->body_bytes);
     bool local = strcmp(host, "localhost") == 0 || (strncmp(host, "127.", 4) == 0 && shape_is_ip(host));
 
-    ASSERT(m != NULL);
     ASSERT(request->fresh_connection); /* or QUIT would be sent later, from the loop */
     m->closing = closing;
     (void)curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, on_progress);

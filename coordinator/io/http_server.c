@@ -2,6 +2,7 @@
 #include "io/http_server_connection.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/address.h"
 
@@ -46,9 +47,8 @@ static void on_connection(uv_stream_t *listener, int uv_status)
 struct http_server *http_server_create(uv_loop_t *loop, const struct http_server_options *options, http_handler handler,
                                        void *ctx)
 {
-    struct http_server *s = calloc(1, sizeof *s);
+    struct http_server *s = memory_zeroed(sizeof *s);
 
-    ASSERT(s != NULL);
     s->loop = loop;
     if (options != NULL)
         s->options = *options;

@@ -4,11 +4,11 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/address.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -158,10 +158,9 @@ static bool let_in(struct connection *c)
 
 void http_connection_accept(struct http_listener *l)
 {
-    struct connection *c = calloc(1, sizeof *c);
+    struct connection *c = memory_zeroed(sizeof *c);
     struct http_server *s = l->server;
 
-    ASSERT(c != NULL);
     c->server = s;
     c->listener = l;
     c->guest.owner = c;

@@ -7,6 +7,7 @@
 #include "io/http_server_connection.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "io/clock.h"
 
 #include <poll.h>
@@ -134,9 +135,8 @@ static void write_parts(struct connection *c, const char *first, size_t first_by
 {
     size_t length = first_bytes + second_bytes + third_bytes;
     size_t queued_bytes = channel_queue_bytes(c->channel);
-    uint8_t *bytes = malloc(length + 1);
+    uint8_t *bytes = memory_uninitialized(length + 1);
 
-    ASSERT(bytes != NULL);
     memcpy(bytes, first, first_bytes);
     if (second_bytes > 0)
         memcpy(bytes + first_bytes, second, second_bytes);
@@ -249,8 +249,7 @@ static int on_body(llhttp_t *parser, const char *at, size_t length)
         return parser_refuse(c, 413, too_long(c));
     if (c->body_bytes + length > c->body_capacity) {
         c->body_capacity = 2 * (c->body_bytes + length);
-        c->body = realloc(c->body, c->body_capacity + 1);
-        ASSERT(c->body != NULL);
+        c->body = memory_resized(c->body, c->body_capacity + 1);
     }
     memcpy(c->body + c->body_bytes, at, length);
     c->body_bytes += length;
@@ -325,8 +324,7 @@ static void hand_over(struct connection *c)
         return;
     }
     wire_bytes = channel_renew_allowance(c->channel);
-    x = calloc(1, sizeof *x);
-    ASSERT(x != NULL);
+    x = memory_zeroed(sizeof *x);
     x->server = c->server;
     x->connection = c;
     x->chunked = c->parser.http_major > 1 || (c->parser.http_major == 1 && c->parser.http_minor >= 1);
@@ -417,8 +415,7 @@ void http_connection_bytes(void *ctx, const uint8_t *bytes, size_t length)
         return;
     }
     ASSERT(c->ahead == NULL);
-    c->ahead = malloc(length);
-    ASSERT(c->ahead != NULL);
+    c->ahead = memory_uninitialized(length);
     memcpy(c->ahead, bytes, length);
     c->ahead_bytes = length;
     channel_pause(c->channel); /* one read ahead is enough */

@@ -2,6 +2,7 @@
 #include "io/json.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 
 #include <inttypes.h>
@@ -39,8 +40,7 @@ static json_t *text_value(const char *text)
     value = json_string(text);
     if (value != NULL)
         return value;
-    mended = strdup(text);
-    ASSERT(mended != NULL);
+    mended = memory_text(text);
     text_clean(mended, strlen(mended), true);
     value = json_string(mended);
     free(mended);
@@ -116,8 +116,7 @@ void json_clean(struct json_t *value, bool keep_lines)
 
     if (json_is_string(value)) {
         size_t length = json_string_length(value);
-        char *text = malloc(length + 1);
-        ASSERT(text != NULL);
+        char *text = memory_uninitialized(length + 1);
         memcpy(text, json_string_value(value), length + 1);
         text_clean(text, length, keep_lines);
         ASSERT(json_string_setn(value, text, length) == 0);

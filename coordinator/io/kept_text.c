@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "io/disk_file.h"
 #include "io/log.h"
 
@@ -64,8 +65,7 @@ void kept_text_save(struct kept_text *kept, bool changed)
     kept->unsaved = kept->unsaved || changed;
     if (kept->writing || !kept->unsaved)
         return;
-    c = calloc(1, sizeof *c + strlen(kept->text) + 1);
-    ASSERT(c != NULL);
+    c = memory_zeroed(sizeof *c + strlen(kept->text) + 1);
     c->work.data = c;
     c->kept = kept;
     memcpy(c->text, kept->text, strlen(kept->text));

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "io/clock.h"
 #include "io/pg_internal.h"
 
@@ -106,9 +107,8 @@ static enum status watch_start(struct pg *pg, int events)
     if (pg->watch != NULL && pg->watch->fd != fd)
         watch_retire(pg);
     if (pg->watch == NULL) {
-        struct pg_watch *watch = malloc(sizeof *watch);
+        struct pg_watch *watch = memory_uninitialized(sizeof *watch);
 
-        ASSERT(watch != NULL);
         failed = uv_poll_init(pg->timer.loop, &watch->poll, fd);
         if (failed != 0) {
             free(watch);
@@ -357,9 +357,8 @@ static void on_notice(void *arg, const PGresult *notice)
 
 struct pg *pg_create(uv_loop_t *loop)
 {
-    struct pg *pg = malloc(sizeof *pg);
+    struct pg *pg = memory_uninitialized(sizeof *pg);
 
-    ASSERT(pg != NULL);
     memset(pg, 0, offsetof(struct pg, collect.texts)); /* the room for texts takes no memory until an answer fills it */
     ASSERT(uv_timer_init(loop, &pg->timer) == 0);
     pg->timer.data = pg;

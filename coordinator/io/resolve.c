@@ -18,6 +18,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/address_book.h"
 
@@ -121,8 +122,7 @@ static void on_socket_state(void *ctx, ares_socket_t fd, int readable, int writa
         return;
     }
     if (w == NULL) {
-        w = calloc(1, sizeof *w);
-        ASSERT(w != NULL);
+        w = memory_zeroed(sizeof *w);
         w->resolver = r;
         w->fd = fd;
         w->poll.data = w;
@@ -155,10 +155,9 @@ static void resolver_rearm(struct resolver *r)
 struct resolver *resolver_create(uv_loop_t *loop, const char *servers, struct error *err)
 {
     struct ares_options options = { .timeout = ARES_TRY_MS, .tries = ARES_TRIES, .sock_state_cb = on_socket_state };
-    struct resolver *r = calloc(1, sizeof *r);
+    struct resolver *r = memory_zeroed(sizeof *r);
     int failed;
 
-    ASSERT(r != NULL);
     r->loop = loop;
     r->follows_system = servers == NULL;
     options.sock_state_cb_data = r;
@@ -382,9 +381,8 @@ static void on_question_deadline(uv_timer_t *timer)
 static struct resolve *question_create(struct resolver *r, const char *name, uint32_t timeout_ms, resolve_cb done,
                                        void *ctx)
 {
-    struct resolve *q = calloc(1, sizeof *q);
+    struct resolve *q = memory_zeroed(sizeof *q);
 
-    ASSERT(q != NULL);
     follow_system(r);
     ASSERT(uv_timer_init(r->loop, &q->timer) == 0);
     q->timer.data = q;

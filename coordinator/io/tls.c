@@ -5,6 +5,7 @@
 #include "io/tls_internal.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 
 #include <inttypes.h>
 #include <openssl/err.h>
@@ -181,10 +182,9 @@ static void on_turn(const SSL *ssl, int what, int value)
 
 struct tls *tls_create_for(struct tls_context *c, const struct tls_options *options, void *ssl_ctx)
 {
-    struct tls *t = calloc(1, sizeof *t);
+    struct tls *t = memory_zeroed(sizeof *t);
     STACK_OF(X509) *chain = NULL;
 
-    ASSERT(t != NULL);
     t->options = *options;
     ASSERT(SSL_CTX_get0_chain_certs(c->ssl, &chain) == 1);
     ASSERT(SSL_CTX_use_cert_and_key(ssl_ctx, SSL_CTX_get0_certificate(c->ssl), SSL_CTX_get0_privatekey(c->ssl), chain,

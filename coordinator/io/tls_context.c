@@ -5,6 +5,7 @@
 #include "io/tls_internal.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "io/clock.h"
 #include "io/disk_file.h"
 
@@ -41,13 +42,12 @@ static bool stamp_equal(const struct tls_file_stamp *a, const struct tls_file_st
 static BIO *file_open(struct tls_context *c, int which, struct error *err)
 {
     const char *word = file_words[which], *path = c->paths[which];
-    char *bytes = malloc(FILE_MAX_BYTES + 1);
+    char *bytes = memory_uninitialized(FILE_MAX_BYTES + 1);
     BIO *bio = NULL;
     struct stat st = { 0 };
     size_t length;
     int why;
 
-    ASSERT(bytes != NULL);
     why = disk_file_load(path, bytes, FILE_MAX_BYTES + 1, &length, &st);
     c->stamps[which] = stamp_of(&st);
     if (why != 0) {
@@ -330,8 +330,7 @@ static void context_init(struct tls_context *c, const char *certificate, const c
 
     *c = (struct tls_context){ .ssl = NULL };
     for (int i = 0; i < FILE_COUNT; i++) {
-        c->paths[i] = strdup(paths[i]);
-        ASSERT(c->paths[i] != NULL);
+        c->paths[i] = memory_text(paths[i]);
     }
 }
 
@@ -345,9 +344,8 @@ static void context_close(struct tls_context *c)
 struct tls_context *tls_context_create(const struct tls_files *files, struct error *err)
 {
     struct error ignored;
-    struct tls_context *c = malloc(sizeof *c);
+    struct tls_context *c = memory_uninitialized(sizeof *c);
 
-    ASSERT(c != NULL);
     context_init(c, files->certificate, files->key, files->authority);
     if (load(c, err != NULL ? err : &ignored) == STATUS_OK)
         return c;

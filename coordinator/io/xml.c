@@ -1,6 +1,7 @@
 #include "io/xml.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 
 #include <expat.h>
@@ -54,8 +55,7 @@ static void on_text(void *ctx, const XML_Char *text, int length)
         return; /* expat may still call back after the parser was stopped */
     if (r->text_bytes + (size_t)length + 1 > r->capacity) {
         r->capacity = 2 * (r->text_bytes + (size_t)length + 1);
-        r->text = realloc(r->text, r->capacity);
-        ASSERT(r->text != NULL);
+        r->text = memory_resized(r->text, r->capacity);
     }
     memcpy(r->text + r->text_bytes, text, (size_t)length);
     r->text_bytes += (size_t)length;

@@ -4,6 +4,7 @@
 #include "io/yaml.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/disk_file.h"
 #include "io/yaml_tree.h"
@@ -156,10 +157,8 @@ static void parse(struct yaml *y)
 
 static struct yaml *create(const char *name)
 {
-    struct yaml *y = calloc(1, sizeof *y);
-    ASSERT(y != NULL);
-    y->name = strdup(name);
-    ASSERT(y->name != NULL);
+    struct yaml *y = memory_zeroed(sizeof *y);
+    y->name = memory_text(name);
     return y;
 }
 
@@ -171,8 +170,7 @@ struct yaml *yaml_from_bytes(const char *name, const char *bytes, size_t length_
         yaml_mistake(y, whole_file, "%zu bytes; at most %d", length_bytes, YAML_BYTES_MAX);
         return y;
     }
-    y->bytes = malloc(length_bytes + 1);
-    ASSERT(y->bytes != NULL);
+    y->bytes = memory_uninitialized(length_bytes + 1);
     memcpy(y->bytes, bytes, length_bytes);
     y->bytes[length_bytes] = '\0';
     y->length = length_bytes;
@@ -183,13 +181,12 @@ struct yaml *yaml_from_bytes(const char *name, const char *bytes, size_t length_
 
 struct yaml *yaml_from_file(const char *path)
 {
-    char *bytes = malloc(YAML_BYTES_MAX + 1);
+    char *bytes = memory_uninitialized(YAML_BYTES_MAX + 1);
     struct yaml *y;
     struct stat info;
     size_t length;
     int why;
 
-    ASSERT(bytes != NULL);
     why = disk_file_load(path, bytes, YAML_BYTES_MAX + 1, &length, &info);
     if (why != 0 || !S_ISREG(info.st_mode)) {
         y = create(path);

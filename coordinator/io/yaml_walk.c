@@ -1,12 +1,12 @@
 /* A parsed file against the tables. A wrong value is recorded with its place and the walk goes on with the next key, so that one run
  * shows every mistake. The depth of the recursion is that of the tables, never that of the file. */
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/yaml_tree.h"
 
 #include <stddef.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define KEYS_MAX 64  /* of one mapping's table */
@@ -125,8 +125,7 @@ static void note_origin(struct yaml *y, const char *member, size_t size, struct 
 {
     if (y->origin_count == y->origin_capacity) {
         y->origin_capacity = 2 * y->origin_capacity + 256;
-        y->origins = realloc(y->origins, y->origin_capacity * sizeof *y->origins);
-        ASSERT(y->origins != NULL);
+        y->origins = memory_resized(y->origins, y->origin_capacity * sizeof *y->origins);
     }
     y->origins[y->origin_count++] = (struct origin){ (uintptr_t)member, (uintptr_t)member + size, place };
 }

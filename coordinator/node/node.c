@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/plan.h"
 #include "core/promotion.h"
@@ -85,8 +86,7 @@ void node_init(struct node *n, const struct node_setup *config, const struct nod
     n->leader_known_us = n->current_us = -1;
     n->absence.turn_us = node_now_us(n);
     n->transferred_us = INT64_MIN / 2;
-    n->state = calloc(1, sizeof *n->state);
-    ASSERT(n->state != NULL);
+    n->state = memory_zeroed(sizeof *n->state);
     state_init_zeroed(n->state);
     leader_init(&n->leader, config->self, config->beat_ms, config->tick_ms);
     promises_init(&n->promises, node_now_us(n));

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/bytes.h"
-#include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/log.h"
 #include "raft/rnode_members.h"
@@ -157,9 +157,8 @@ void node_drive(struct node *n)
         return;
     }
     while (leader_next(&n->leader, n->state, node_stamp_ms(n), &c, &slot)) {
-        struct proposal *p = malloc(sizeof *p);
+        struct proposal *p = memory_uninitialized(sizeof *p);
 
-        ASSERT(p != NULL);
         *p = (struct proposal){ .node = n, .term = n->leader.term, .slot = slot };
         node_submit(n, &c, PROPOSAL_DEADLINE_MS, on_proposed, p);
         n->nudge = false; /* sending that entry wakes the followers, too */

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/check.h"
+#include "base/memory.h"
 #include "core/rival.h"
 #include "io/log.h"
 
@@ -33,9 +33,8 @@ static void submit(void *ctx, service_id service, uint64_t token, const struct c
 {
     struct node *n = ctx;
     const struct timing *timing = &n->state->services[service].config.timing;
-    struct transmission *t = malloc(sizeof *t);
+    struct transmission *t = memory_uninitialized(sizeof *t);
 
-    ASSERT(t != NULL);
     *t = (struct transmission){ n, service, token };
     node_submit_when_room(n, command, timing->ttl_ms, timing->renew_ms, on_renewed, t);
 }

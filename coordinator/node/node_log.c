@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/admission.h"
 #include "io/log.h"
@@ -126,9 +126,8 @@ static enum status snapshot(void *ctx, uint8_t *out, size_t capacity, size_t *us
 /* Gives a state, or NULL with the reason. */
 static struct state *decode(const uint8_t *bytes, size_t length, struct error *err)
 {
-    struct state *s = calloc(1, sizeof *s);
+    struct state *s = memory_zeroed(sizeof *s);
 
-    ASSERT(s != NULL);
     if (snapshot_decode(s, bytes, length, err) == STATUS_OK)
         return s;
     free(s);

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/log.h"
 
@@ -178,9 +178,8 @@ static void hand_on(struct node *n, node_id from, const struct promise_ask *ask)
     /* Until the next renewal, and until the beats can have shown the link that is cut. */
     int64_t lasts_ms =
         n->state->services[ask->renew.service].lease.ttl_ms + 2 * LINK_CUT_BEATS * (int64_t)n->config.beat_ms;
-    struct handed_on *r = malloc(sizeof *r);
+    struct handed_on *r = memory_uninitialized(sizeof *r);
 
-    ASSERT(r != NULL);
     *r = (struct handed_on){ .node = n,
                              .from = from,
                              .renew = ask->renew,

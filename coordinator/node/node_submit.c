@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
+#include "base/memory.h"
 
 #define PATIENCE_US (3 * INT64_C(1000000))
 
@@ -79,9 +79,8 @@ static void submit(struct node *n, const struct command *c, unsigned deadline_ms
 {
     size_t length = 0;
     enum status status = command_encode(c, n->state->cluster_version, n->entry, RNODE_PAYLOAD_MAX_BYTES, &length);
-    struct submission *sub = malloc(sizeof *sub + length);
+    struct submission *sub = memory_uninitialized(sizeof *sub + length);
 
-    ASSERT(sub != NULL);
     *sub = (struct submission){
         .node = n, .patience = patience, .deadline_ms = deadline_ms, .done = done, .ctx = ctx, .length = length
     };

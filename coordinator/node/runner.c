@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "core/partner.h"
 #include "core/plan.h"
@@ -233,9 +234,8 @@ static void fill(struct attempt *a, const struct state *s, const struct service 
 
 static void begin(struct runner *r, const struct state *s, const struct service *svc, uint8_t index, int64_t now_us)
 {
-    struct attempt *a = calloc(1, sizeof *a);
+    struct attempt *a = memory_zeroed(sizeof *a);
 
-    ASSERT(a != NULL); /* a node without memory for one step is of no use, and its peers go on without it */
     a->runner = r;
     a->next = r->attempts;
     r->attempts = a;

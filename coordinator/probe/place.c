@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
+#include "base/memory.h"
 #include "io/address.h"
 #include "io/clock.h"
 #include "io/pg.h"
@@ -137,9 +137,8 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
 struct place_trial *place_try(const struct prober_config *config, const struct site_config *place, bool leads,
                               place_tried done, void *ctx)
 {
-    struct place_trial *t = calloc(1, sizeof *t);
+    struct place_trial *t = memory_zeroed(sizeof *t);
 
-    ASSERT(t != NULL);
     t->config = config;
     t->place = *place;
     t->leads = leads;

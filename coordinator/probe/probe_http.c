@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 
@@ -94,7 +95,7 @@ static void on_answer(void *ctx, const struct http_response *response, const str
 static void look_begin(struct probe *probe, uint32_t timeout_ms, epoch_t epoch, probe_cb done, void *ctx)
 {
     struct probe_http *p = (struct probe_http *)probe;
-    struct http_look *look = malloc(sizeof *look);
+    struct http_look *look = memory_uninitialized(sizeof *look);
     struct http_request request = { .method = "GET",
                                     .url = p->url,
                                     .timeout_ms = timeout_ms,
@@ -102,7 +103,6 @@ static void look_begin(struct probe *probe, uint32_t timeout_ms, epoch_t epoch, 
                                     .fresh_connection = true };
 
     (void)epoch;
-    ASSERT(look != NULL);
     ASSERT(p->closed == NULL);
     *look = (struct http_look){ .probe = p, .next = p->looks, .begun_us = clock_now_us(), .done = done, .ctx = ctx };
     p->looks = look;
@@ -124,9 +124,8 @@ static void probe_close(struct probe *probe, void (*closed)(void *ctx), void *ct
 
 struct probe *probe_http_create(struct http_client *client, const char *url)
 {
-    struct probe_http *p = malloc(sizeof *p);
+    struct probe_http *p = memory_uninitialized(sizeof *p);
 
-    ASSERT(p != NULL);
     *p = (struct probe_http){ .probe = { .begin = look_begin, .close = probe_close }, .client = client };
     ASSERT(text_copy(p->url, sizeof p->url, url)); /* the configuration's schema bounds it */
     return &p->probe;

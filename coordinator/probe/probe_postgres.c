@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
 #include "io/pg.h"
@@ -91,9 +92,8 @@ static bool may_log_in(void *ctx)
 
 static struct line *line_create(struct probe_postgres *p)
 {
-    struct line *line = calloc(1, sizeof *line);
+    struct line *line = memory_zeroed(sizeof *line);
 
-    ASSERT(line != NULL);
     line->probe = p;
     line->pg = pg_create(p->loop);
     ASSERT(line->pg != NULL);
@@ -464,11 +464,10 @@ static struct line *fresh_line(struct probe_postgres *p)
 static void look_begin(struct probe *probe, uint32_t timeout_ms, epoch_t epoch, probe_cb done, void *ctx)
 {
     struct probe_postgres *p = (struct probe_postgres *)probe;
-    struct queued_look *look = malloc(sizeof *look);
+    struct queued_look *look = memory_uninitialized(sizeof *look);
     struct queued_look **place;
     struct line *line;
 
-    ASSERT(look != NULL);
     ASSERT(p->closed == NULL && timeout_ms > TIMER_STEP_MS);
     *look = (struct queued_look){ .begun_us = clock_now_us(), .timeout_ms = timeout_ms, .done = done, .ctx = ctx };
     p->epoch = epoch;
@@ -499,9 +498,8 @@ static void probe_close(struct probe *probe, void (*closed)(void *ctx), void *ct
 
 struct probe *probe_postgres_create(uv_loop_t *loop, const struct probe_postgres_config *config)
 {
-    struct probe_postgres *p = calloc(1, sizeof *p);
+    struct probe_postgres *p = memory_zeroed(sizeof *p);
 
-    ASSERT(p != NULL);
     p->probe = (struct probe){ .begin = look_begin, .close = probe_close };
     p->loop = loop;
     p->kind = config->look;
@@ -509,8 +507,7 @@ struct probe *probe_postgres_create(uv_loop_t *loop, const struct probe_postgres
     p->as_client = config->as_client;
     p->pace = config->pace;
     p->met = config->met;
-    p->conninfo = strdup(config->conninfo);
-    ASSERT(p->conninfo != NULL);
+    p->conninfo = memory_text(config->conninfo);
     if (p->kind != POSTGRES_FRESH)
         p->persistent = line_create(p);
     return &p->probe;

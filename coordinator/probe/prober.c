@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/libraries.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "probe/place.h"
 #include "probe/target.h"
@@ -59,10 +60,8 @@ static void forget(struct prober *p, struct target **slot)
 
 struct prober *prober_create(const struct prober_config *config)
 {
-    struct prober *p = calloc(1, sizeof *p);
+    struct prober *p = memory_zeroed(sizeof *p);
 
-    if (p == NULL)
-        return NULL;
     p->config = *config;
     ASSERT(uv_timer_init(config->loop, &p->timer) == 0);
     p->timer.data = p;
@@ -234,9 +233,8 @@ static void begin_next_trial(uv_timer_t *timer)
 
 void prober_try(struct prober *p, const struct site_config *place, bool leads, place_tried done, void *ctx)
 {
-    struct trying *t = calloc(1, sizeof *t);
+    struct trying *t = memory_zeroed(sizeof *t);
 
-    ASSERT(t != NULL);
     ASSERT(p->closed == NULL);
     *t = (struct trying){ .prober = p, .next = p->trying, .place = *place, .leads = leads, .done = done, .ctx = ctx };
     p->trying = t;

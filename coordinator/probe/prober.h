@@ -35,7 +35,7 @@ struct prober_config {
 
 struct prober; /* opaque */
 
-/* Copies `config`. NULL without memory. */
+/* Copies `config`. */
 struct prober *prober_create(const struct prober_config *config);
 /* The applied state changed: follows the configuration and the primary. Cheap when neither did. */
 void prober_on_state(struct prober *p);

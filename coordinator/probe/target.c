@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "io/address.h"
 #include "io/clock.h"
@@ -299,8 +300,7 @@ static void look(struct target *t, enum look look, const struct state *s)
 
     if (probe == NULL)
         return;
-    looking = malloc(sizeof *looking);
-    ASSERT(looking != NULL);
+    looking = memory_uninitialized(sizeof *looking);
     *looking = (struct looking){ t, { look, s->applied_index, svc->lease.epoch, clock_wall_ms(), clock_now_us() } };
     if (look == LOOK_READ_FRESH)
         t->fresh_us = clock_now_us();
@@ -473,11 +473,10 @@ static void start_turns(struct target *t, uint32_t interval_ms)
 struct target *target_open(const struct target_owner *owner, struct sight_shared *shared, service_id service,
                            site_id site)
 {
-    struct target *t = calloc(1, sizeof *t);
+    struct target *t = memory_zeroed(sizeof *t);
     const struct service *svc = &owner->config->state(owner->config->ctx)->services[service];
     const struct site_config *place = service_config_site(&svc->config, site);
 
-    ASSERT(t != NULL);
     ASSERT(place != NULL);
     t->owner = *owner;
     t->service = service;
