@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/text.h"
 
-#define SENDER(kind, word, sender, handler) [kind] = (sender),
+#define SENDER(kind, word, sender, ...) [kind] = (sender),
 static const enum sender senders[COMMAND_KIND_COUNT] = { COMMAND_LIST(SENDER) };
 
 /* Where a command of BY_NODE names the node that it speaks for. */

@@ -10,46 +10,46 @@
 /* A display time beyond the year 9999 is ignored, so that sums of times never overflow. */
 #define AT_MS_MAX INT64_C(253402300799999)
 
-/* X(enumerator, word, who may send it (core/admission), the function that applies it (core/fsm)) */
+/* X(enumerator, word, who may send it (core/admission), the function that applies it (core/fsm), and that reads and writes its members (core/command_codec)) */
 /* clang-format off */
 #define COMMAND_LIST(X) \
-    X(COMMAND_CLUSTER_INIT, "cluster_init", BY_LEADER, fsm_cluster_init)  /* once: members and sites */ \
-    X(COMMAND_SERVICE_PUT, "service_put", BY_PERSON, fsm_service_put)     /* the configuration of one service */ \
-    X(COMMAND_SERVICE_REMOVE, "service_remove", BY_PERSON, fsm_service_remove) \
-    X(COMMAND_SERVICE_SET, "service_set", BY_PERSON, fsm_service_set)     /* arm, pause, resume; by the leader when a pause is over */ \
-    X(COMMAND_NODE_HEARD, "node_heard", BY_LEADER, fsm_node_heard)        /* a node is heard again, or is silent */ \
-    X(COMMAND_QUORUM_BACK, "quorum_back", BY_LEADER, fsm_quorum_back)     /* there was no quorum for longer than a ttl, or nobody knows */ \
-    X(COMMAND_NODE_STARTED, "node_started", BY_NODE, fsm_node_started)    /* once per life of the process, which acts from this entry on */ \
-    X(COMMAND_CLUSTER_VERSION, "cluster_version", BY_LEADER, fsm_cluster_version) /* every member can read this version */ \
-    X(COMMAND_OPINION, "opinion", BY_NODE, fsm_opinion)                   /* on each change */ \
-    X(COMMAND_EXECUTOR_SET, "executor_set", BY_LEADER, fsm_executor_set) \
-    X(COMMAND_GRANT, "grant", BY_NODE, fsm_grant)                         /* a site's executor asks for the lease */ \
-    X(COMMAND_RENEW, "renew", BY_NODE, fsm_renew)                         /* by the lease's holder */ \
-    X(COMMAND_LEASE_EXPIRED, "lease_expired", BY_LEADER, fsm_lease_expired) /* by the leader's own count */ \
-    X(COMMAND_SIGHTING, "sighting", BY_NODE, fsm_sighting)                /* a node saw an acknowledged write after the expiry */ \
-    X(COMMAND_GATES_NOTED, "gates_noted", BY_LEADER, fsm_gates_noted)     /* why an operation does not start */ \
-    X(COMMAND_OPERATION_START, "operation_start", BY_PERSON, fsm_operation_start) /* a failover only by the leader, on a verdict */ \
-    X(COMMAND_OPERATION_APPROVE, "operation_approve", BY_PERSON, fsm_operation_approve) \
-    X(COMMAND_OPERATION_ABORT, "operation_abort", BY_PERSON, fsm_operation_abort) \
-    X(COMMAND_OPERATOR_CERTIFICATE, "operator_certificate", BY_PERSON, fsm_operator_certificate) /* approve --fenced */ \
-    X(COMMAND_STEP_ASSIGN, "step_assign", BY_LEADER, fsm_step_assign) \
-    X(COMMAND_STEP_RESULT, "step_result", BY_NODE, fsm_step_result)       /* by the leader, too, for an attempt past its deadline */ \
-    X(COMMAND_STEP_SKIP, "step_skip", BY_PERSON, fsm_step_skip)           /* never a safety step */ \
-    X(COMMAND_PROMOTE, "promote", BY_LEADER, fsm_promote)                 /* the point of no return */ \
-    X(COMMAND_MEMBER_ADD, "member_add", BY_PERSON, fsm_member_add) \
-    X(COMMAND_MEMBER_REMOVE, "member_remove", BY_PERSON, fsm_member_remove) \
-    X(COMMAND_MEMBER_SET, "member_set", BY_PERSON, fsm_member_set)        /* with or without a vote */ \
-    X(COMMAND_LEAD, "lead", BY_PERSON, fsm_lead)                          /* the named node shall lead for a while */ \
-    X(COMMAND_RECOVER, "recover", BY_LEADER, fsm_recover)                 /* the first entry after a forced recovery */ \
-    X(COMMAND_PROMISES_ENDED, "promises_ended", BY_NODE, fsm_promises_ended) /* by an executor, once per ended lease: no promise extends it */ \
-    X(COMMAND_FOLLOWED, "followed", BY_LEADER, fsm_followed)              /* once per move and kind: clients find the new site */ \
-    X(COMMAND_REJOIN, "rejoin", BY_PERSON, fsm_rejoin)                    /* a site's server shall follow the primary now */ \
-    X(COMMAND_STEP_BEGIN, "step_begin", BY_PERSON, fsm_step_begin)        /* a step that waits for a person, or for its next attempt */ \
-    X(COMMAND_STEP_OUTPUT, "step_output", BY_NODE, fsm_step_output)       /* the latest line of a long step */ \
-    X(COMMAND_NOTIFIED, "notified", BY_LEADER, fsm_notified)              /* a receiver has taken a message, or has not */ \
-    X(COMMAND_DRILL_START, "drill_start", BY_PERSON, fsm_drill_start) \
-    X(COMMAND_DRILL_STOP, "drill_stop", BY_PERSON, fsm_drill_stop)        /* by the leader, too, when the drill cannot go on */ \
-    X(COMMAND_TIME, "time", BY_MEMBER, fsm_time)                          /* only its time and index: a verdict, an outage or a node waits for those */
+    X(COMMAND_CLUSTER_INIT, "cluster_init", BY_LEADER, fsm_cluster_init, visit_cluster_init) /* once: members and sites */ \
+    X(COMMAND_SERVICE_PUT, "service_put", BY_PERSON, fsm_service_put, visit_service_put) /* the configuration of one service */ \
+    X(COMMAND_SERVICE_REMOVE, "service_remove", BY_PERSON, fsm_service_remove, visit_service_remove) \
+    X(COMMAND_SERVICE_SET, "service_set", BY_PERSON, fsm_service_set, visit_service_set) /* arm, pause, resume; by the leader when a pause is over */ \
+    X(COMMAND_NODE_HEARD, "node_heard", BY_LEADER, fsm_node_heard, visit_node_heard) /* a node is heard again, or is silent */ \
+    X(COMMAND_QUORUM_BACK, "quorum_back", BY_LEADER, fsm_quorum_back, visit_quorum_back) /* there was no quorum for longer than a ttl, or nobody knows */ \
+    X(COMMAND_NODE_STARTED, "node_started", BY_NODE, fsm_node_started, visit_node_started) /* once per life of the process, which acts from this entry on */ \
+    X(COMMAND_CLUSTER_VERSION, "cluster_version", BY_LEADER, fsm_cluster_version, visit_cluster_version) /* every member can read this version */ \
+    X(COMMAND_OPINION, "opinion", BY_NODE, fsm_opinion, visit_opinion) /* on each change */ \
+    X(COMMAND_EXECUTOR_SET, "executor_set", BY_LEADER, fsm_executor_set, visit_executor_set) \
+    X(COMMAND_GRANT, "grant", BY_NODE, fsm_grant, visit_grant) /* a site's executor asks for the lease */ \
+    X(COMMAND_RENEW, "renew", BY_NODE, fsm_renew, visit_renew) /* by the lease's holder */ \
+    X(COMMAND_LEASE_EXPIRED, "lease_expired", BY_LEADER, fsm_lease_expired, visit_lease_expired) /* by the leader's own count */ \
+    X(COMMAND_SIGHTING, "sighting", BY_NODE, fsm_sighting, visit_sighting) /* a node saw an acknowledged write after the expiry */ \
+    X(COMMAND_GATES_NOTED, "gates_noted", BY_LEADER, fsm_gates_noted, visit_gates_noted) /* why an operation does not start */ \
+    X(COMMAND_OPERATION_START, "operation_start", BY_PERSON, fsm_operation_start, visit_operation_start) /* a failover only by the leader, on a verdict */ \
+    X(COMMAND_OPERATION_APPROVE, "operation_approve", BY_PERSON, fsm_operation_approve, visit_operation_id) \
+    X(COMMAND_OPERATION_ABORT, "operation_abort", BY_PERSON, fsm_operation_abort, visit_operation_id) \
+    X(COMMAND_OPERATOR_CERTIFICATE, "operator_certificate", BY_PERSON, fsm_operator_certificate, visit_operation_id) /* approve --fenced */ \
+    X(COMMAND_STEP_ASSIGN, "step_assign", BY_LEADER, fsm_step_assign, visit_step_assign) \
+    X(COMMAND_STEP_RESULT, "step_result", BY_NODE, fsm_step_result, visit_step_result) /* by the leader, too, for an attempt past its deadline */ \
+    X(COMMAND_STEP_SKIP, "step_skip", BY_PERSON, fsm_step_skip, visit_step_word) /* never a safety step */ \
+    X(COMMAND_PROMOTE, "promote", BY_LEADER, fsm_promote, visit_promote) /* the point of no return */ \
+    X(COMMAND_MEMBER_ADD, "member_add", BY_PERSON, fsm_member_add, visit_member_add) \
+    X(COMMAND_MEMBER_REMOVE, "member_remove", BY_PERSON, fsm_member_remove, visit_member_change) \
+    X(COMMAND_MEMBER_SET, "member_set", BY_PERSON, fsm_member_set, visit_member_change) /* with or without a vote */ \
+    X(COMMAND_LEAD, "lead", BY_PERSON, fsm_lead, visit_lead) /* the named node shall lead for a while */ \
+    X(COMMAND_RECOVER, "recover", BY_LEADER, fsm_recover, visit_recover) /* the first entry after a forced recovery */ \
+    X(COMMAND_PROMISES_ENDED, "promises_ended", BY_NODE, fsm_promises_ended, visit_promises_ended) /* by an executor, once per ended lease: no promise extends it */ \
+    X(COMMAND_FOLLOWED, "followed", BY_LEADER, fsm_followed, visit_followed) /* once per move and kind: clients find the new site */ \
+    X(COMMAND_REJOIN, "rejoin", BY_PERSON, fsm_rejoin, visit_rejoin) /* a site's server shall follow the primary now */ \
+    X(COMMAND_STEP_BEGIN, "step_begin", BY_PERSON, fsm_step_begin, visit_step_word) /* a step that waits for a person, or for its next attempt */ \
+    X(COMMAND_STEP_OUTPUT, "step_output", BY_NODE, fsm_step_output, visit_step_output) /* the latest line of a long step */ \
+    X(COMMAND_NOTIFIED, "notified", BY_LEADER, fsm_notified, visit_notified) /* a receiver has taken a message, or has not */ \
+    X(COMMAND_DRILL_START, "drill_start", BY_PERSON, fsm_drill_start, visit_drill_start) \
+    X(COMMAND_DRILL_STOP, "drill_stop", BY_PERSON, fsm_drill_stop, visit_drill_stop) /* by the leader, too, when the drill cannot go on */ \
+    X(COMMAND_TIME, "time", BY_MEMBER, fsm_time, visit_nothing) /* only its time and index: a verdict, an outage or a node waits for those */
 /* clang-format on */
 enum command_kind { COMMAND_LIST(ENUM_NAME) COMMAND_KIND_COUNT };
 

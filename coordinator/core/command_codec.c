@@ -306,45 +306,8 @@ static void visit_nothing(struct codec *c, struct command *m)
     (void)m;
 }
 
-static void (*const visitors[COMMAND_KIND_COUNT])(struct codec *c, struct command *m) = {
-    [COMMAND_CLUSTER_INIT] = visit_cluster_init,
-    [COMMAND_SERVICE_PUT] = visit_service_put,
-    [COMMAND_SERVICE_REMOVE] = visit_service_remove,
-    [COMMAND_SERVICE_SET] = visit_service_set,
-    [COMMAND_NODE_HEARD] = visit_node_heard,
-    [COMMAND_QUORUM_BACK] = visit_quorum_back,
-    [COMMAND_NODE_STARTED] = visit_node_started,
-    [COMMAND_CLUSTER_VERSION] = visit_cluster_version,
-    [COMMAND_OPINION] = visit_opinion,
-    [COMMAND_EXECUTOR_SET] = visit_executor_set,
-    [COMMAND_GRANT] = visit_grant,
-    [COMMAND_RENEW] = visit_renew,
-    [COMMAND_LEASE_EXPIRED] = visit_lease_expired,
-    [COMMAND_SIGHTING] = visit_sighting,
-    [COMMAND_GATES_NOTED] = visit_gates_noted,
-    [COMMAND_OPERATION_START] = visit_operation_start,
-    [COMMAND_OPERATION_APPROVE] = visit_operation_id,
-    [COMMAND_OPERATION_ABORT] = visit_operation_id,
-    [COMMAND_OPERATOR_CERTIFICATE] = visit_operation_id,
-    [COMMAND_STEP_ASSIGN] = visit_step_assign,
-    [COMMAND_STEP_RESULT] = visit_step_result,
-    [COMMAND_STEP_OUTPUT] = visit_step_output,
-    [COMMAND_STEP_SKIP] = visit_step_word,
-    [COMMAND_STEP_BEGIN] = visit_step_word,
-    [COMMAND_PROMOTE] = visit_promote,
-    [COMMAND_MEMBER_ADD] = visit_member_add,
-    [COMMAND_MEMBER_REMOVE] = visit_member_change,
-    [COMMAND_MEMBER_SET] = visit_member_change,
-    [COMMAND_LEAD] = visit_lead,
-    [COMMAND_RECOVER] = visit_recover,
-    [COMMAND_PROMISES_ENDED] = visit_promises_ended,
-    [COMMAND_NOTIFIED] = visit_notified,
-    [COMMAND_FOLLOWED] = visit_followed,
-    [COMMAND_REJOIN] = visit_rejoin,
-    [COMMAND_DRILL_START] = visit_drill_start,
-    [COMMAND_DRILL_STOP] = visit_drill_stop,
-    [COMMAND_TIME] = visit_nothing,
-};
+#define VISITOR(kind, word, sender, handler, visitor) [kind] = visitor,
+static void (*const visitors[COMMAND_KIND_COUNT])(struct codec *c, struct command *m) = { COMMAND_LIST(VISITOR) };
 
 void command_clear(struct command *c, enum command_kind kind)
 {

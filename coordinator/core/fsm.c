@@ -65,7 +65,7 @@ void fsm_time(struct state *s, const struct command *c, struct outcome *o)
     o->value = s->applied_index;
 }
 
-#define HANDLER(kind, word, sender, handler) [kind] = (handler),
+#define HANDLER(kind, word, sender, handler, ...) [kind] = (handler),
 static fsm_handler *const handlers[COMMAND_KIND_COUNT] = { COMMAND_LIST(HANDLER) };
 
 void fsm_apply(struct state *s, uint64_t index, const struct command *c, struct outcome *outcome)

@@ -6,7 +6,7 @@
 
 /* Applies one kind of command, or refuses it with fsm_refuse() and changes nothing. COMMAND_LIST names the handler of each kind. */
 typedef void fsm_handler(struct state *s, const struct command *c, struct outcome *o);
-#define FSM_DECLARE(kind, word, sender, handler) fsm_handler handler;
+#define FSM_DECLARE(kind, word, sender, handler, ...) fsm_handler handler;
 COMMAND_LIST(FSM_DECLARE)
 
 /* Names the executor of a site; 0: it has none. */
