@@ -25,6 +25,7 @@
 #include "replication/origin.h"
 #include "replication/worker_internal.h"
 #include "storage/ipc.h"
+#include "storage/pmsignal.h"
 #include "tcop/utility.h"
 #include "utils/fmgroids.h"
 
@@ -83,6 +84,8 @@ static void report_why_closed(const struct guard_status *s, char *detail, size_t
 {
     if (s->clone)
         snprintf(detail, size, "It is a copy that was made for a drill, and no server of the service.");
+    else if (IsUnderPostmaster && !PostmasterIsAlive())
+        snprintf(detail, size, "Its postmaster has died.");
     else if (s->open && s->in_recovery)
         snprintf(detail, size, "It is still a standby.");
     else if (guard_epoch_closed(s))

@@ -2,6 +2,7 @@
 
 #include "access/xlog.h"
 #include "miscadmin.h"
+#include "storage/pmsignal.h"
 
 #include "guard_clock.h"
 #include "guard_held.h"
@@ -59,6 +60,9 @@ bool guard_passes(void)
 {
     uint64 gate_us = pg_atomic_read_u64(&guard->gate_us);
 
+    /* An orphan keeps the old shared memory. If that segment has lost its key, a new server starts beside it, and a fence would hear only that one say "closed". */
+    if (IsUnderPostmaster && !PostmasterIsAlive())
+        return false;
     pg_read_barrier();
     return (uint64)guard_clock_late_us() < gate_us; /* closed is 0, bypass is the greatest number */
 }

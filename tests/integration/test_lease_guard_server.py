@@ -106,6 +106,20 @@ class TroubleTest(ServerTest):
         self.server.start()  # the socket that was left behind is no obstacle
         self.assertFalse(self.writes())
 
+    def test_a_session_that_outlives_its_postmaster_commits_nothing(self):
+        pids = self.server.all_pids()
+        connection = self.server.connect()
+        backend = connection.get_backend_pid()
+        # A statement that never waits does not notice the postmaster's death.
+        work = f"DO $$ BEGIN COPY (SELECT) TO PROGRAM 'kill -9 {pids[0]}'; WHILE (pg_stat_file('/proc/{pids[0]}', true)).size IS NOT NULL LOOP END LOOP;" \
+               " INSERT INTO t VALUES (77); END $$"
+        with self.assertRaises(psycopg2.Error):
+            execute(connection, work)
+        connection.close()
+        wait_until(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in (*pids, backend)), "the whole server ends")
+        self.assertIn("Its postmaster has died", self.server.log())
+        self.server.start()
+
     def test_a_stopped_server_leaves_no_socket(self):
         self.server.stop()
         self.assertFalse(os.path.exists(self.server.guard_path))
