@@ -97,7 +97,7 @@ class NamespaceNetwork:
                 self._ip(holder, f"route change {self.client_addresses} dev eth0 congctl {self.congestion}")
 
     def shape(self, source: str, target: str, **link: int) -> None:
-        """Shapes one direction of a link: cut=1, loss=, duplicate=, reorder= (percent), delay_ms=, jitter_ms=, mtu=, closed_port=. A key that is left out is 0."""
+        """Shapes one direction of a link: cut=1, loss=, duplicate=, reorder= (percent), delay_ms=, jitter_ms=, mtu=, closed_port=, forgotten_port=. A key that is left out is 0."""
         words = " ".join(f"{key}={value}" for key, value in link.items())
         self._tell(f"link {_port(source)} {_port(target)} {words}", "ok")
 

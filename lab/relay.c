@@ -7,6 +7,7 @@
  *
  *     link FROM TO [cut=1] [loss=%] [duplicate=%] [reorder=%] [delay_ms=N] [jitter_ms=N]    what happens from FROM to TO; unnamed is 0
  *                  [mtu=BYTES] [closed_port=N]                                             drops larger packets, and TCP to that port
+ *                  [forgotten_port=N]                                                      a firewall that takes no new TCP connection, and has lost the one from N
  *     counts                                                                               what happened so far
  *
  * A delay alone keeps the order of a link's packets; a reordered packet is held back for REORDER_MS more, so that later ones overtake it.
@@ -18,6 +19,7 @@
 #include <linux/if.h>
 #include <linux/if_tun.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sched.h>
 #include <stdio.h>
@@ -30,7 +32,8 @@
 enum { PORTS_MAX = 16, BATCH = 64, REORDER_MS = 30, LINE_MAX_BYTES = 256 };
 
 struct link {
-    unsigned cut, loss_percent, duplicate_percent, reorder_percent, delay_ms, jitter_ms, mtu_bytes, closed_port;
+    unsigned cut, loss_percent, duplicate_percent, reorder_percent, delay_ms, jitter_ms, mtu_bytes, closed_port,
+        forgotten_port;
     int64_t last_due_ns;
 };
 
@@ -123,8 +126,12 @@ static bool is_filtered(const struct link *l, const unsigned char *bytes, size_t
 
     if (l->mtu_bytes > 0 && length > l->mtu_bytes)
         return true;
-    return l->closed_port > 0 && bytes[9] == IPPROTO_TCP && length >= tcp + 4 &&
-           bytes[tcp + 2] * 256u + bytes[tcp + 3] == l->closed_port;
+    if (bytes[9] != IPPROTO_TCP || length < tcp + 14)
+        return false;
+    if (l->forgotten_port > 0 &&
+        (bytes[tcp] * 256u + bytes[tcp + 1] == l->forgotten_port || (bytes[tcp + 13] & (TH_SYN | TH_ACK)) == TH_SYN))
+        return true;
+    return l->closed_port > 0 && bytes[tcp + 2] * 256u + bytes[tcp + 3] == l->closed_port;
 }
 
 static void carry(struct relay *r, size_t from, const unsigned char *bytes, size_t length)
@@ -209,7 +216,8 @@ static bool set_link(struct relay *r, char *words)
                  { "delay_ms", &made.delay_ms },
                  { "jitter_ms", &made.jitter_ms },
                  { "mtu", &made.mtu_bytes },
-                 { "closed_port", &made.closed_port } };
+                 { "closed_port", &made.closed_port },
+                 { "forgotten_port", &made.forgotten_port } };
     for (char *word; (word = strtok_r(NULL, " ", &rest)) != NULL;) {
         char *value = strchr(word, '=');
         if (value == NULL)

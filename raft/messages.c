@@ -17,6 +17,7 @@
 #define FRAME_HEADER_BYTES 12
 #define RETRY_MS 150       /* between two attempts to connect */
 #define SWEEP_IDLE_MS 1000 /* between two sweeps while all peers are connected */
+#define ALONE_MS 10000     /* for which the twin's connection may live while this one cannot be made */
 /* So much is encrypted at once. A whole snapshot would hold up the loop for a heartbeat. */
 #define WRITE_BYTES ((size_t)128 * 1024)
 #define KEPT_BYTES ((size_t)256 * 1024) /* a larger input buffer is freed when it is empty */
@@ -35,6 +36,7 @@ struct peer {
     struct dial *dial;
     enum status dialed;    /* the result of the last dial: only changes are logged */
     unsigned failed_dials; /* in a row */
+    uint64_t alone_ms;     /* by the loop's clock: since when they fail while the twin is connected */
     bool member;
     bool recovered; /* the peer has refused our dial because our generation is older, and has accepted no dial since */
     struct channel *out, *in;
@@ -48,6 +50,7 @@ struct peer {
 
 struct messages {
     struct messages_config config;
+    struct messages *twin; /* NULL: none */
     struct message_link link;
     uv_timer_t timer; /* of the next sweep */
     bool retry_due;   /* that sweep comes within RETRY_MS */
@@ -185,6 +188,24 @@ static void log_dial(struct peer *p, const struct error *err)
                   p->address);
 }
 
+/* A firewall or an expired certificate may let one connection live on, and the other never be made again. Then there would be a leader that gets no renewals,
+ * or a node that is heard and cannot vote. All that is built on this layer copes with a link that is cut, and not with half of one (record 95). */
+static void end_lonely_twin(struct peer *p)
+{
+    struct messages *m = p->messages;
+    struct peer *twin = m->twin != NULL && !m->closing ? peer_find(m->twin, p->id) : NULL;
+    uint64_t now_ms = uv_now(m->config.loop);
+
+    if (twin == NULL || twin->out == NULL || p->failed_dials <= 1)
+        p->alone_ms = now_ms;
+    if (now_ms - p->alone_ms < ALONE_MS)
+        return;
+    log_event(LOG_LEVEL_WARNING, "node_connection_given_up", "node=%" PRIu64 " connection=%s reason=%s", p->id,
+              kind_word(twin), "the other connection to that node cannot be made; look at firewalls and certificates");
+    out_drop(twin);
+    p->alone_ms = now_ms;
+}
+
 static void on_dialed(void *ctx, struct channel *channel, const struct error *err)
 {
     struct peer *p = ctx;
@@ -195,6 +216,7 @@ static void on_dialed(void *ctx, struct channel *channel, const struct error *er
     p->out = channel;
     p->failed_dials = channel == NULL ? p->failed_dials + 1 : 0;
     log_dial(p, err);
+    end_lonely_twin(p);
     if (channel != NULL) {
         struct channel_events events = { .ctx = p, .bytes = on_out_bytes, .drained = out_write, .ended = on_out_ended };
         channel_set_events(channel, &events);
@@ -518,6 +540,12 @@ struct messages *messages_create(const struct messages_config *config)
     m->timer.data = m->next_turn.data = m;
     m->open = 2;
     return m;
+}
+
+void messages_pair(struct messages *one, struct messages *other)
+{
+    one->twin = other;
+    other->twin = one;
 }
 
 void messages_start(struct messages *m)

@@ -44,6 +44,8 @@ struct messages_config {
 };
 
 struct messages *messages_create(const struct messages_config *config);
+/* When one of the two has failed to dial a peer for ten seconds, the other hangs up on that peer, and dials too. Close both in the same turn of the loop. */
+void messages_pair(struct messages *one, struct messages *other);
 void messages_start(struct messages *m);
 /* Dials new members and disconnects removed ones. Without this call that happens within a second. */
 void messages_follow_members(struct messages *m);

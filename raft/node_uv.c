@@ -426,6 +426,7 @@ static void connections_make(struct node_uv *n)
     config.receive = on_raft_message;
     config.removed = on_removed;
     n->raft_messages = messages_create(&config);
+    messages_pair(n->messages, n->raft_messages);
 }
 
 static void layers_make(struct node_uv *n)

@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import signal
+import socket
 import time
 from pathlib import Path
 from typing import Callable
@@ -103,6 +105,45 @@ def status_tells_that_standby_and_witness_do_not_see_each_other(stage: Stage) ->
     stage.expect(any(gate["gate"] == "majority" and not gate["passed"] for gate in gates), "`why` says so too")
     stage.expect(any("does not reach" in text for text in lab.node("site-a").read("status")["cluster"]["warnings"]), "and the cluster has a warning")
     lab.network.heal()
+    stage.await_health("ok", "site-b is ready")
+    stage.nothing_moved()
+
+
+def ports_to_the_witness(stage: Stage, site: str) -> set[int]:
+    """The source ports of the two connections that the node of `site` makes to the witness."""
+    network = stage.lab.network
+    witness = f"{socket.inet_aton(network.address('site-c'))[::-1].hex()}:{COORD_PORT:04x}".upper()
+
+    def look() -> set[int] | None:
+        rows = [line.split() for line in Path(f"/proc/{network.namespace(site)}/net/tcp").read_text(encoding="ascii").splitlines()]
+        ports = {int(row[1].split(":")[1], 16) for row in rows if row[2] == witness and row[3] == "01"}
+        return ports if len(ports) == 2 else None
+    return stage.lab.until(look, 20, f"{site} has two connections to the witness")
+
+
+def port_of_messages(stage: Stage, site: str) -> int:
+    """Only the node's log says which connection is which, and only when one ends. So this ends one, and lets it be made again."""
+    lab, log = stage.lab, stage.lab.node(site).log
+    tried, other = ports_to_the_witness(stage, site)
+    before = len(log.read_text(encoding="utf-8"))
+    lab.network.shape(site, "site-c", forgotten_port=tried)
+    ended = lab.until(lambda: re.search(r"node=3 connection=(\w+) direction=out", log.read_text(encoding="utf-8")[before:]), 20, "one connection ends")
+    lab.network.heal()
+    (again,) = ports_to_the_witness(stage, site) - {other}
+    return again if ended[1] == "messages" else other
+
+
+@scenario(isolated=True, suite="on-call")
+def a_leader_that_gets_votes_and_no_renewals_is_replaced(stage: Stage) -> None:
+    """The witness leads. Its firewall keeps Raft's connections, loses the others, and lets no new one in."""
+    ports = {site: port_of_messages(stage, site) for site in ("site-a", "site-b")}
+    stage.lab.await_leader_at(lambda leader: leader == "c1", 60)
+    stage.await_health("ok", "site-b is ready")
+    for site, port in ports.items():
+        stage.lab.network.shape(site, "site-c", forgotten_port=port)
+    stage.lab.await_leader_at(lambda leader: leader != "c1", 40)
+    stage.lab.sql_writer("site-a", threads=1).await_acks(20)
+    stage.lab.network.heal()
     stage.await_health("ok", "site-b is ready")
     stage.nothing_moved()
 
