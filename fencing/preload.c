@@ -17,6 +17,7 @@ struct preload {
     char data_dir[PATH_MAX];
     char config_file[PATH_MAX]; /* "config_file=..."; "": in data_dir */
     char beside[PATH_MAX];      /* "config_file=..." in the last start's -D, for a second try; "": none is left */
+    char libraries[PATH_MAX];   /* "shared_preload_libraries=..." of the last start's command line; "": it had none */
     int64_t t0_us;
     uint32_t timeout_ms;
     preload_cb done;
@@ -58,14 +59,27 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
 
 static void ask(struct preload *p)
 {
-    const char *argv[] = {
-        p->program, "-C", "shared_preload_libraries", "-D", p->data_dir, "-c", p->config_file, NULL
-    };
+    const char *argv[10] = { p->program, "-C", "shared_preload_libraries", "-D", p->data_dir };
+    const char *const settings[] = { p->config_file, p->libraries };
     struct child_request request = { .argv = argv, .t0_us = p->t0_us, .deadline_ms = p->timeout_ms };
 
-    if (p->config_file[0] == '\0')
-        argv[5] = NULL;
+    for (size_t i = 0, count = 5; i < 2; i++) {
+        if (settings[i][0] != '\0') {
+            argv[count++] = "-c";
+            argv[count++] = settings[i];
+        }
+    }
     p->child = child_begin(p->loop, &p->config, &request, on_child, p);
+}
+
+/* Container images often name the libraries on the command line. The last such word counts, and PostgreSQL takes dashes for underscores. */
+static void take_libraries(struct preload *p, const char *options)
+{
+    static const char plain[] = "shared_preload_libraries=", dashed[] = "shared-preload-libraries=";
+
+    for (const char *at = options; *at != '\0'; at++)
+        if (strncmp(at, plain, sizeof plain - 1) == 0 || strncmp(at, dashed, sizeof dashed - 1) == 0)
+            (void)snprintf(p->libraries, sizeof p->libraries, "%.*s", (int)strcspn(at, "\""), at);
 }
 
 /* Debian's servers have their settings below /etc. The last start wrote its command line into data_dir, each word in quotes. */
@@ -86,6 +100,7 @@ static void on_options(void *ctx, const struct child_result *result, const struc
              NULL) /* settings there may name another data_directory */
         (void)snprintf(p->beside, sizeof p->beside, "config_file=%.*s/postgresql.conf", (int)strcspn(found + 6, "\""),
                        found + 6);
+    take_libraries(p, result->output);
     ask(p);
 }
 

@@ -1,5 +1,5 @@
 /* Is lease_guard among the libraries that a data directory's server would preload at its next start? Asked of PostgreSQL itself
- * (`postgres -C`), since the setting may come from several files. */
+ * (`postgres -C`), since the setting may come from several files. The next start is taken to have the command line of the last. */
 #ifndef COORD_FENCING_PRELOAD_H
 #define COORD_FENCING_PRELOAD_H
 

@@ -177,24 +177,28 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
     o->preloaded = preloaded;
 }
 
+/* What is found after a start with these words, and the fixture's folder in place of %s. */
+static bool preloads_after(const char *words)
+{
+    const struct child_config child = { .supervise_path = SUPERVISE };
+    struct outcome o = { .ended = false };
+
+    shell("printf 'postgres %s\\n' %s > %s/postmaster.opts", words, pg_fixture_dir(), guarded.data_dir);
+    (void)preload_begin(&loop, &child, PG_BIN_DIR, guarded.data_dir, PATIENCE_MS, on_preload, &o);
+    loop_until(&loop, &o.ended);
+    expect(&o, STATUS_OK);
+    return o.preloaded;
+}
+
 TEST(the_guard_is_found_in_settings_that_stand_elsewhere)
 {
-    static const char *const options[] = { "-c\" \"config_file=", "--config-file=",
-                                           "-D\" \"" }; /* the first is Debian's */
-    const struct child_config child = { .supervise_path = SUPERVISE };
-
-    shell("cd %s && mkdir ../zürich && mv postgresql.conf ../zürich && mv postmaster.opts ../kept.opts",
-          guarded.data_dir);
-    for (int i = 0; i < 3; i++) {
-        struct outcome o = { .ended = false };
-
-        shell("cd %s && echo 'postgres \"%s%s/zürich%s\"' > postmaster.opts", guarded.data_dir, options[i],
-              pg_fixture_dir(), i < 2 ? "/postgresql.conf" : "");
-        (void)preload_begin(&loop, &child, PG_BIN_DIR, guarded.data_dir, PATIENCE_MS, on_preload, &o);
-        loop_until(&loop, &o.ended);
-        expect(&o, STATUS_OK);
-        assert_true(o.preloaded);
-    }
+    shell("cd %s && mv postmaster.opts ../kept.opts", guarded.data_dir);
+    assert_false(preloads_after("\"-c\" \"shared_preload_libraries=lease_guard\" \"--shared-preload-libraries=a\""));
+    assert_true(preloads_after("\"--shared-preload-libraries=a\" \"-c\" \"shared_preload_libraries=lease_guard\""));
+    shell("cd %s && mkdir ../zürich && mv postgresql.conf ../zürich", guarded.data_dir);
+    assert_true(preloads_after("\"-c\" \"config_file=%s/zürich/postgresql.conf\"")); /* Debian's */
+    assert_true(preloads_after("\"--config-file=%s/zürich/postgresql.conf\""));
+    assert_true(preloads_after("\"-D\" \"%s/zürich\""));
     shell("cd %s && mv ../zürich/postgresql.conf . && mv ../kept.opts postmaster.opts", guarded.data_dir);
 }
 
