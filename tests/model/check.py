@@ -129,7 +129,7 @@ def check_names() -> list[str]:
 def check_commands() -> list[str]:
     """A command that enters the log is in the model, or in the list of those that are not, with the reason."""
     text = "".join(path.read_text(encoding="utf-8") for path in FILES)
-    handlers = re.findall(r"X\(COMMAND_\w+, .*?(fsm_\w+)\)", (SOURCE / "coordinator/core/command.h").read_text(encoding="utf-8"))
+    handlers = re.findall(r"X\(COMMAND_\w+, .*?(fsm_\w+),", (SOURCE / "coordinator/core/command.h").read_text(encoding="utf-8"))
     wrong = [] if handlers else ["coordinator/core/command.h: no list of commands found"]
     for name in handlers:
         modelled = re.search(rf"\b{name}\b", text) is not None
