@@ -25,7 +25,6 @@
 #include "replication/origin.h"
 #include "replication/worker_internal.h"
 #include "storage/ipc.h"
-#include "storage/pmsignal.h"
 #include "tcop/utility.h"
 #include "utils/fmgroids.h"
 
@@ -84,7 +83,7 @@ static void report_why_closed(const struct guard_status *s, char *detail, size_t
 {
     if (s->clone)
         snprintf(detail, size, "It is a copy that was made for a drill, and no server of the service.");
-    else if (IsUnderPostmaster && !PostmasterIsAlive())
+    else if (guard_is_orphan())
         snprintf(detail, size, "Its postmaster has died.");
     else if (s->open && s->in_recovery)
         snprintf(detail, size, "It is still a standby.");
@@ -127,7 +126,7 @@ static void refuse_while_closed(void)
     if (likely(guard_passes()))
         return;
     s = guard_status_read();
-    if (s.open) {
+    if (s.open && !guard_is_orphan()) {
         unsealed = !guard_seal_follow() && !s.in_recovery;
         if (guard_passes())
             return;

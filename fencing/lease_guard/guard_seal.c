@@ -132,6 +132,8 @@ bool guard_seal_follow(void)
 {
     bool sealed;
 
+    if (guard_is_orphan())
+        return false;
     LWLockAcquire(guard->lock, LW_EXCLUSIVE);
     if (guard_rules_need_seal(&guard->rules))
         guard->rules.sealed = guard_seal_keep();

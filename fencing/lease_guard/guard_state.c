@@ -56,12 +56,16 @@ int64 guard_now(void)
     return guard_clock_early_us();
 }
 
+bool guard_is_orphan(void)
+{
+    return IsUnderPostmaster && !PostmasterIsAlive();
+}
+
 bool guard_passes(void)
 {
     uint64 gate_us = pg_atomic_read_u64(&guard->gate_us);
 
-    /* An orphan keeps the old shared memory. If that segment has lost its key, a new server starts beside it, and a fence would hear only that one say "closed". */
-    if (IsUnderPostmaster && !PostmasterIsAlive())
+    if (guard_is_orphan())
         return false;
     pg_read_barrier();
     return (uint64)guard_clock_late_us() < gate_us; /* closed is 0, bypass is the greatest number */

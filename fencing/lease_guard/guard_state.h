@@ -69,6 +69,9 @@ extern void guard_state_init(struct guard_shared *shared, const struct guard_sta
 /* Derives the gate from the fields. The caller holds the lock. */
 extern void guard_publish(void);
 extern int64 guard_now(void);
+/* This process has outlived its postmaster. It keeps the old shared memory, and if that has lost its key (ipcrm), a new server can start beside it. A fence would
+ * hear only that server say "closed". So an orphan commits nothing, and leaves the seal alone. On Linux this reads a flag. */
+extern bool guard_is_orphan(void);
 /* May a commit pass at this moment? One atomic read and one reading of the clock. */
 extern bool guard_passes(void);
 /* These four take the lock, apply guard_rules.h and publish the gate. `*deadline_us` is the deadline now in force, also when an older sample changed nothing. */

@@ -106,18 +106,27 @@ class TroubleTest(ServerTest):
         self.server.start()  # the socket that was left behind is no obstacle
         self.assertFalse(self.writes())
 
-    def test_a_session_that_outlives_its_postmaster_commits_nothing(self):
+    def as_an_orphan(self, statements):
+        """Runs them after the postmaster's death, which a statement that never waits does not notice. They must be refused."""
         pids = self.server.all_pids()
         connection = self.server.connect()
         backend = connection.get_backend_pid()
-        # A statement that never waits does not notice the postmaster's death.
-        work = f"DO $$ BEGIN COPY (SELECT) TO PROGRAM 'kill -9 {pids[0]}'; WHILE (pg_stat_file('/proc/{pids[0]}', true)).size IS NOT NULL LOOP END LOOP;" \
-               " INSERT INTO t VALUES (77); END $$"
         with self.assertRaises(psycopg2.Error):
-            execute(connection, work)
+            execute(connection, f"DO $$ BEGIN COPY (SELECT) TO PROGRAM 'kill -9 {pids[0]}';"
+                                f" WHILE (pg_stat_file('/proc/{pids[0]}', true)).size IS NOT NULL LOOP END LOOP; {statements} END $$")
         connection.close()
         wait_until(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in (*pids, backend)), "the whole server ends")
         self.assertIn("Its postmaster has died", self.server.log())
+
+    def test_a_session_that_outlives_its_postmaster_commits_nothing(self):
+        self.as_an_orphan("INSERT INTO t VALUES (1);")
+        self.server.start()
+
+    def test_a_session_that_outlives_its_postmaster_in_a_pause_leaves_the_seal_of_the_next_server(self):
+        self.assertTrue(self.server.ask(f"bypass on instance={self.server.status()['instance']} epoch=1").startswith("ok"))
+        self.server.sql(f"CREATE FUNCTION close_epoch(bigint) RETURNS void LANGUAGE c AS '{self.server.library.removesuffix('.so')}', 'lease_guard_close'")
+        self.as_an_orphan("COPY (SELECT) TO PROGRAM 'touch -d @946684800 standby.signal'; PERFORM close_epoch(0); INSERT INTO t VALUES (1);")
+        self.assertTrue(os.path.exists(os.path.join(self.server.data, "standby.signal")))
         self.server.start()
 
     def test_a_stopped_server_leaves_no_socket(self):
