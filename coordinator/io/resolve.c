@@ -422,7 +422,8 @@ static struct resolve *ask_addresses(struct resolve *q, struct address_book *boo
         question_conclude(q); /* on_question_closed continues, later */
         return q;
     }
-    q->as_written = last_dot == NULL || last_dot[1] == '\0';
+    /* A name in the book has its last address, which is better than that of a stranger who has the name as it is written. */
+    q->as_written = book != NULL || last_dot == NULL || last_dot[1] == '\0';
     if (q->timeout_ms > SEARCH_MS)
         ASSERT(uv_timer_start(&q->timer, on_search_slow, SEARCH_MS, 0) == 0);
     ask_for(q, q->name);

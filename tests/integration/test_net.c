@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "http_rig.h"
+#include "io/address_book.h"
 
 #define WAIT_MS 20000
 #define SHORT_MS 300
@@ -227,7 +228,8 @@ static void answer_but_for_a_lost_domain(int fd, bool silently)
         assert_int_equal(sendto(fd, message, length, 0, (struct sockaddr *)&from, from_bytes), length);
 }
 
-static enum status resolve_behind_a_lost_domain(const char *name, bool silently, uint32_t timeout_ms)
+static enum status resolve_behind_a_lost_domain(const char *name, bool silently, uint32_t timeout_ms,
+                                                struct address_book *book)
 {
     char text[ADDRESS_TEXT_MAX];
     int fd = silent_udp(text, sizeof text);
@@ -237,7 +239,8 @@ static enum status resolve_behind_a_lost_domain(const char *name, bool silently,
     r = resolver_create(&loop, text, NULL);
     assert_true(unsetenv("LOCALDOMAIN") == 0 && unsetenv("RES_OPTIONS") == 0);
     reset();
-    resolve_begin(r, name, timeout_ms, on_resolved, NULL);
+    resolver_use_book(r, book);
+    resolve_remembered_begin(r, name, 1, timeout_ms, on_resolved, NULL);
     for (; o.calls == 0; usleep(1000)) {
         answer_but_for_a_lost_domain(fd, silently);
         (void)uv_run(&loop, UV_RUN_NOWAIT);
@@ -249,14 +252,16 @@ static enum status resolve_behind_a_lost_domain(const char *name, bool silently,
 
 TEST(a_lost_search_domain_does_not_hide_a_name)
 {
+    static struct address_book empty;
+    const uint32_t before_ares_gives_up_ms = 7000;
     char text[ADDRESS_TEXT_MAX];
 
-    assert_int_equal(resolve_behind_a_lost_domain("api.example.test", false, 2000), STATUS_OK);
+    assert_int_equal(resolve_behind_a_lost_domain("api.example.test", false, 2000, NULL), STATUS_OK);
     assert_string_equal(address_text(&o.resolved.addresses[0], false, text, sizeof text), "192.0.2.7");
-    assert_int_equal(resolve_behind_a_lost_domain("api.example.test", true, 7000),
-                     STATUS_OK);                                                         /* c-ares tries for 7.5 s */
-    assert_int_not_equal(resolve_behind_a_lost_domain("db", false, WAIT_MS), STATUS_OK); /* is no top-level domain */
-    assert_int_not_equal(resolve_behind_a_lost_domain("db.lost.test", false, WAIT_MS), STATUS_OK);
+    assert_int_equal(resolve_behind_a_lost_domain("api.example.test", true, before_ares_gives_up_ms, NULL), STATUS_OK);
+    assert_int_not_equal(resolve_behind_a_lost_domain("db", false, WAIT_MS, NULL), STATUS_OK);
+    assert_int_not_equal(resolve_behind_a_lost_domain("db.lost.test", false, WAIT_MS, NULL), STATUS_OK);
+    assert_int_not_equal(resolve_behind_a_lost_domain("db.prod", false, WAIT_MS, &empty), STATUS_OK);
 }
 
 TEST(a_dead_dns_server_is_an_error)
