@@ -72,6 +72,15 @@ static void ask(struct preload *p)
     p->child = child_begin(p->loop, &p->config, &request, on_child, p);
 }
 
+/* Quotes inside a word are not escaped, so it ends where the next one begins, or at the last quote. */
+static int word_bytes(const char *word)
+{
+    const char *end = strstr(word, "\" \"");
+
+    end = end != NULL ? end : strrchr(word, '"');
+    return end != NULL ? (int)(end - word) : 0;
+}
+
 /* Container images often name the libraries on the command line. The last such word counts, and PostgreSQL takes dashes for underscores. */
 static void take_libraries(struct preload *p, const char *options)
 {
@@ -79,7 +88,7 @@ static void take_libraries(struct preload *p, const char *options)
 
     for (const char *at = options; *at != '\0'; at++)
         if (strncmp(at, plain, sizeof plain - 1) == 0 || strncmp(at, dashed, sizeof dashed - 1) == 0)
-            (void)snprintf(p->libraries, sizeof p->libraries, "%.*s", (int)strcspn(at, "\""), at);
+            (void)snprintf(p->libraries, sizeof p->libraries, "%.*s", word_bytes(at), at);
 }
 
 /* Debian's servers have their settings below /etc. The last start wrote its command line into data_dir, each word in quotes. */

@@ -194,7 +194,7 @@ TEST(the_guard_is_found_in_settings_that_stand_elsewhere)
 {
     shell("cd %s && mv postmaster.opts ../kept.opts", guarded.data_dir);
     assert_false(preloads_after("\"-c\" \"shared_preload_libraries=lease_guard\" \"--shared-preload-libraries=a\""));
-    assert_true(preloads_after("\"--shared-preload-libraries=a\" \"-c\" \"shared_preload_libraries=lease_guard\""));
+    assert_true(preloads_after("\"--shared-preload-libraries=a\" \"shared_preload_libraries=\"lease_guard\"\""));
     shell("cd %s && mkdir ../zürich && mv postgresql.conf ../zürich", guarded.data_dir);
     assert_true(preloads_after("\"-c\" \"config_file=%s/zürich/postgresql.conf\"")); /* Debian's */
     assert_true(preloads_after("\"--config-file=%s/zürich/postgresql.conf\""));
