@@ -63,7 +63,7 @@ static bool block_is_too_shallow(const char *file, const char *text)
     while (header > file && header[-1] != '\n')
         header--;
     owner = strspn(header, " -");
-    if (header[owner] == '|' || header[owner] == '>') /* an item of a list */
+    if (header[owner] == '|' || header[owner] == '>' || header[owner] == '&') /* an item of a list */
         while (owner > 0 && header[owner] != '-')
             owner--;
     while (first - indent > text && *(first - indent - 1) == ' ')
