@@ -5,7 +5,8 @@
  * shared memory that postmaster.pid names. Neither sign is trusted alone: a directory is empty when no process stands in it and nothing is attached.
  * What cannot be looked at (missing rights, a process of another namespace) is an error, never "empty". Only a process whose name shows that it is no server is passed over.
  * Processes and shared memory of another namespace look absent. So if a postmaster.pid was left, "empty" also needs proof that its server would be
- * visible: its shared memory is here, or coordd runs in the first PID namespace, which sees all processes. */
+ * visible: its shared memory is here, or coordd runs in the first PID namespace, which sees all processes. That file may have been removed, so no guarded server may
+ * claim the directory either (fencing/lease_guard/claim.h). */
 #ifndef COORD_FENCING_DATA_DIR_H
 #define COORD_FENCING_DATA_DIR_H
 

@@ -137,6 +137,27 @@ TEST(neither_is_a_frozen_one)
     assert_int_equal(refused, 0);
 }
 
+/* PostgreSQL takes the first server's postmaster.pid for stale there, and removes it when the start fails. The new container has sockets of its own. */
+TEST(a_second_server_in_another_container_does_not_start_and_its_failure_proves_nothing)
+{
+    const char *dir = pg_fixture_dir();
+    char command[1000];
+
+    need_root();
+    (void)snprintf(
+        command, sizeof command,
+        "cp -p %s/postmaster.pid %s/kept.pid && " CONTAINER
+        " --net timeout 30 runuser -u postgres -- %s/postgres -D %s -p 1 -h '' -c lease_guard.socket=second.sock"
+        " 2>&1 | grep 'another server still runs' && test ! -e %s/postmaster.pid",
+        guarded.data_dir, dir, PG_BIN_DIR, guarded.data_dir, guarded.data_dir);
+    pg_server_signal_all(&guarded, SIGSTOP); /* or it would find the file gone, and end */
+    assert_int_equal(system(command), 0);
+    assert_int_equal(run_in_container("inside", guarded.data_dir, ""), 0);
+    (void)snprintf(command, sizeof command, "mv %s/kept.pid %s/postmaster.pid", dir, guarded.data_dir);
+    assert_int_equal(system(command), 0);
+    pg_server_signal_all(&guarded, SIGCONT);
+}
+
 TEST(a_server_that_died_in_the_same_container_is_proven_stopped)
 {
     need_root();

@@ -129,6 +129,15 @@ class TroubleTest(ServerTest):
         self.assertTrue(os.path.exists(os.path.join(self.server.data, "standby.signal")))
         self.server.start()
 
+    def test_a_logger_that_outlives_its_server_does_not_hold_up_the_next(self):
+        self.server.configure({"logging_collector": "on"})
+        self.server.restart()
+        self.server.must_open()
+        self.server.sql("COPY (SELECT) TO PROGRAM 'setsid sleep 600 & echo $! > daemon'")  # it keeps the logger's pipe open
+        with open(os.path.join(self.server.data, "daemon"), encoding="ascii") as f:
+            self.addCleanup(kill, int(f.read()))
+        self.server.restart()
+
     def test_a_stopped_server_leaves_no_socket(self):
         self.server.stop()
         self.assertFalse(os.path.exists(self.server.guard_path))
