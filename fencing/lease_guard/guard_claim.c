@@ -6,24 +6,31 @@
 #include <unistd.h>
 
 #include "miscadmin.h"
+#include "storage/ipc.h"
 
 #include "claim.h"
 
-#define PAUSE_US 50000
-#define TRIES                                                                                                          \
-    100 /* pg_ctl restart begins when postmaster.pid is gone, which is a moment before the last postmaster is */
-
 static int claimed_fd = -1;
 
-/* The logger may outlive a server for as long as a program of archive_command does, and must not hold up the next. No orphan commits (guard_is_orphan). */
-static void leave_to_the_postmaster(void)
+static void let_go(void)
 {
     if (claimed_fd >= 0)
         close(claimed_fd);
     claimed_fd = -1;
 }
 
-/* It claims first and asks then, so of two servers that start at once at least one sees the other. */
+/* pg_ctl restart begins when postmaster.pid is gone, and PostgreSQL removes that after this callback. With another code, sessions may be left: they end with this
+ * process, and so does the claim. */
+static void on_exit_in_order(int code, Datum unused)
+{
+    (void)unused;
+    if (code == 0)
+        let_go();
+}
+
+/* It claims first and asks then, so of two servers that start at once at least one sees the other. It does not wait for the other to end: PostgreSQL has
+ * already read the control file, and written the postmaster.pid that the other would remove.
+ * Children let go at once. The logger may outlive a server for as long as a program of archive_command does, and no orphan commits (guard_is_orphan). */
 void guard_claim(void)
 {
     struct flock claim = { .l_type = F_RDLCK, .l_whence = SEEK_SET };
@@ -31,9 +38,9 @@ void guard_claim(void)
 
     claimed_fd = open(DataDir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (claimed_fd >= 0 && fcntl(claimed_fd, F_OFD_SETLK, &claim) == 0 &&
-        (errno = pthread_atfork(NULL, NULL, leave_to_the_postmaster)) == 0)
-        for (int tries = 0; (other = claim_of_another(claimed_fd)) == 1 && tries < TRIES; tries++)
-            pg_usleep(PAUSE_US);
+        (errno = pthread_atfork(NULL, NULL, let_go)) == 0)
+        other = claim_of_another(claimed_fd);
+    on_proc_exit(on_exit_in_order, 0);
     if (other < 0)
         ereport(FATAL, (errcode_for_file_access(),
                         errmsg("lease_guard: could not lock the data directory \"%s\": %m", DataDir),
@@ -41,6 +48,6 @@ void guard_claim(void)
     if (other > 0)
         ereport(FATAL, (errcode(ERRCODE_LOCK_FILE_EXISTS),
                         errmsg("lease_guard: another server still runs in the data directory \"%s\"", DataDir),
-                        errhint("It is probably in another container of this machine, such as a pod that was deleted "
+                        errhint("It is probably in another container, such as a pod that was deleted "
                                 "by force. End it there.")));
 }

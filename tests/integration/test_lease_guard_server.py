@@ -1,5 +1,6 @@
 """The guard inside a server in trouble: full, frozen, crashed, shutting down."""
 import contextlib
+import ctypes
 import os
 import signal
 import threading
@@ -112,7 +113,7 @@ class TroubleTest(ServerTest):
         connection = self.server.connect()
         backend = connection.get_backend_pid()
         with self.assertRaises(psycopg2.Error):
-            execute(connection, f"DO $$ BEGIN COPY (SELECT) TO PROGRAM 'kill -9 {pids[0]}';"
+            execute(connection, f"DO $$ BEGIN COPY (SELECT WHERE false) TO PROGRAM 'kill -9 {pids[0]}';"
                                 f" WHILE (pg_stat_file('/proc/{pids[0]}', true)).size IS NOT NULL LOOP END LOOP; {statements} END $$")
         connection.close()
         wait_until(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in (*pids, backend)), "the whole server ends")
@@ -125,7 +126,7 @@ class TroubleTest(ServerTest):
     def test_a_session_that_outlives_its_postmaster_in_a_pause_leaves_the_seal_of_the_next_server(self):
         self.assertTrue(self.server.ask(f"bypass on instance={self.server.status()['instance']} epoch=1").startswith("ok"))
         self.server.sql(f"CREATE FUNCTION close_epoch(bigint) RETURNS void LANGUAGE c AS '{self.server.library.removesuffix('.so')}', 'lease_guard_close'")
-        self.as_an_orphan("COPY (SELECT) TO PROGRAM 'touch -d @946684800 standby.signal'; PERFORM close_epoch(0); INSERT INTO t VALUES (1);")
+        self.as_an_orphan("COPY (SELECT WHERE false) TO PROGRAM 'touch -d @946684800 standby.signal'; PERFORM close_epoch(0); INSERT INTO t VALUES (1);")
         self.assertTrue(os.path.exists(os.path.join(self.server.data, "standby.signal")))
         self.server.start()
 
@@ -133,10 +134,24 @@ class TroubleTest(ServerTest):
         self.server.configure({"logging_collector": "on"})
         self.server.restart()
         self.server.must_open()
-        self.server.sql("COPY (SELECT) TO PROGRAM 'setsid sleep 600 & echo $! > daemon'")  # it keeps the logger's pipe open
+        self.server.sql("COPY (SELECT WHERE false) TO PROGRAM 'setsid sleep 600 & echo $! > daemon'")  # it keeps the logger's pipe open
         with open(os.path.join(self.server.data, "daemon"), encoding="ascii") as f:
-            self.addCleanup(kill, int(f.read()))
+            daemon = int(f.read())
+        self.addCleanup(kill, daemon)
+        wait_until(lambda: os.getsid(daemon) == daemon, "it has left the process group that a shutdown signals")
         self.server.restart()
+
+    def test_a_postmaster_that_has_removed_its_pid_file_does_not_hold_up_the_next(self):
+        """pg_ctl restart waits only for that file. ptrace(2) holds the old postmaster at its exit, with its descriptors still open."""
+        seize, go_on, detach, trace_exit, event_exit = 0x4206, 7, 17, 0x40, 6
+        ptrace, pid = ctypes.CDLL(None).ptrace, self.server.postmaster_pid()
+        if ptrace(seize, pid, None, ctypes.c_long(trace_exit)) != 0:
+            self.skipTest("ptrace is not allowed")
+        self.addCleanup(ptrace, detach, pid, None, None)
+        os.kill(pid, signal.SIGINT)
+        while (status := os.waitpid(pid, 0)[1]) >> 16 != event_exit:
+            ptrace(go_on, pid, None, ctypes.c_long(os.WSTOPSIG(status)))
+        self.server.start()
 
     def test_a_stopped_server_leaves_no_socket(self):
         self.server.stop()
