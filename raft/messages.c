@@ -18,6 +18,7 @@
 #define RETRY_MS 150       /* between two attempts to connect */
 #define SWEEP_IDLE_MS 1000 /* between two sweeps while all peers are connected */
 #define ALONE_MS 10000     /* for which the twin's connection may live while this one cannot be made */
+#define EVICTIONS_MAX 5    /* of a peer's living connection by its next, each within HELLO_TIMEOUT_MS of the last */
 /* So much is encrypted at once. A whole snapshot would hold up the loop for a heartbeat. */
 #define WRITE_BYTES ((size_t)128 * 1024)
 #define KEPT_BYTES ((size_t)256 * 1024) /* a larger input buffer is freed when it is empty */
@@ -37,6 +38,8 @@ struct peer {
     enum status dialed;    /* the result of the last dial: only changes are logged */
     unsigned failed_dials; /* in a row */
     uint64_t alone_ms;     /* by the loop's clock: since when they fail while the twin is connected */
+    unsigned evictions;    /* in a row; the last was at evicted_ms */
+    uint64_t evicted_ms;
     bool member;
     bool recovered; /* the peer has refused our dial because our generation is older, and has accepted no dial since */
     struct channel *out, *in;
@@ -514,6 +517,12 @@ void messages_accept(struct messages *m, const struct hello *hello, struct chann
 {
     struct peer *p = peer_add(m, hello->from, hello->from_address);
     ASSERT(p != NULL && !m->closing);
+    if (p->in != NULL) {
+        p->evictions = uv_now(m->config.loop) - p->evicted_ms < HELLO_TIMEOUT_MS ? p->evictions + 1 : 1;
+        p->evicted_ms = uv_now(m->config.loop);
+        if (p->evictions >= EVICTIONS_MAX)
+            m->config.refused(m->config.ctx, p->id, "two processes connect as this node: switch off the copy");
+    }
     in_drop(p); /* the peer dialed again, so its old connection is dead */
     p->in = channel;
     channel_set_events(channel, &(struct channel_events){ .ctx = p, .bytes = on_in_bytes, .ended = on_in_ended });

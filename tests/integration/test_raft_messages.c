@@ -10,6 +10,7 @@ AROUND_EACH_TEST(begin, NULL);
 #define PIECE_BYTES (128 * 1024)
 
 static uint64_t sent, received, received_bytes, refusals;
+static const char *refusal = "nonsense";
 static uint8_t bulk[BULK_BYTES];
 
 static size_t members(void *ctx, struct rnode_member *out, size_t capacity)
@@ -36,7 +37,7 @@ static enum status on_message(void *ctx, const struct message *m, struct error *
 static void on_refused(void *ctx, node_id from, const char *reason)
 {
     assert_true(ctx == &one && from == 2);
-    assert_string_equal(reason, "nonsense");
+    assert_says(reason, refusal);
     refusals++;
 }
 
@@ -228,6 +229,24 @@ TEST(a_message_that_is_refused_ends_its_connection)
     assert_int_equal(send_from(&two, 8), STATUS_OK);
     receive_all();
     close_both();
+}
+
+TEST(two_processes_that_connect_as_one_node_are_told)
+{
+    struct messages *original;
+    bool closed = false;
+
+    connect_both(NULL, NULL);
+    original = two.messages;
+    messages_open(&two);
+    refusal = "two processes connect as this node";
+    while (refusals == 0)
+        uv_run(&loop, UV_RUN_ONCE);
+    assert_true(transport_counters(one.transport).accepted > 5);
+    messages_close(original, set_flag, &closed);
+    close_both();
+    await(&closed);
+    refusal = "nonsense";
 }
 
 int main(void)
