@@ -340,7 +340,7 @@ static enum status inspect(const struct directory *d, struct processes *found, s
     struct control control;
     bool memory_seen;
     /* Before the processes are listed, since a server that starts later starts closed. And again afterwards, since it may just have ended. */
-    int claimed = data_dir_claim(d->path);
+    int locked = data_dir_locked(d->path);
     enum status read = lock_file_read(d, &lock, err);
 
     data_dir_signs(d->path, lock.postmaster != 0, state); /* also after an error: broken glass must end a rejoin */
@@ -360,12 +360,12 @@ static enum status inspect(const struct directory *d, struct processes *found, s
         }
     } else if (found->count > 0 || state->attached_count > 0) {
         state->life = DATA_DIR_ORPHANED;
-    } else if (claimed != 0 && (claimed = data_dir_claim(d->path)) != 0) {
-        return claimed < 0 ? failed(err, "ask for the locks of", d->path)
-                           : error_set(err, STATUS_FAILED,
-                                       "a server in another container still has %s: end it there; coordd must run in "
-                                       "PostgreSQL's PID and IPC namespaces",
-                                       d->path);
+    } else if (locked != 0 && (locked = data_dir_locked(d->path)) != 0) {
+        return locked < 0 ? failed(err, "ask for the locks of", d->path)
+                          : error_set(err, STATUS_FAILED,
+                                      "a server in another container still has %s: end it there; coordd must run in "
+                                      "PostgreSQL's PID and IPC namespaces",
+                                      d->path);
     } else if (lock.postmaster != 0 && !memory_seen && pid_namespace_of("self") != FIRST_PID_NAMESPACE) {
         return not_here(d, err); /* no clean shutdown, and the server may run in a namespace that we cannot see */
     } else {

@@ -6,7 +6,7 @@
  * What cannot be looked at (missing rights, a process of another namespace) is an error, never "empty". Only a process whose name shows that it is no server is passed over.
  * Processes and shared memory of another namespace look absent. So if a postmaster.pid was left, "empty" also needs proof that its server would be
  * visible: its shared memory is here, or coordd runs in the first PID namespace, which sees all processes. That file may have been removed, so no guarded server may
- * claim the directory either (fencing/lease_guard/claim.h). */
+ * lock the directory either (fencing/lease_guard/directory_lock.h). */
 #ifndef COORD_FENCING_DATA_DIR_H
 #define COORD_FENCING_DATA_DIR_H
 

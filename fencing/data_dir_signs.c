@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "fencing/lease_guard/claim.h"
+#include "fencing/lease_guard/directory_lock.h"
 #include "fencing/lease_guard/seal.h"
 
 static bool has_file(const char *directory, const char *name, struct stat *found)
@@ -125,13 +125,13 @@ void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state 
     state->glass_timeline = state->signs.glass_broken && !state->signs.standby ? newest_timeline(directory) : 0;
 }
 
-int data_dir_claim(const char *directory)
+int data_dir_locked(const char *directory)
 {
     int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int claimed = fd >= 0 ? claim_of_another(fd) : -1, reason = errno;
+    int locked = fd >= 0 ? directory_locked_by_another(fd) : -1, reason = errno;
 
     if (fd >= 0)
         (void)close(fd);
     errno = reason;
-    return claimed;
+    return locked;
 }

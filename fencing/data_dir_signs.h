@@ -23,8 +23,8 @@ enum {
 };
 
 bool data_dir_control(const char *directory, struct control *control); /* false: it cannot be read */
-/* As claim_of_another() of fencing/lease_guard/claim.h. */
-int data_dir_claim(const char *directory);
+/* As directory_locked_by_another() of fencing/lease_guard/directory_lock.h. */
+int data_dir_locked(const char *directory);
 /* Sets `standby`, `restores`, `broke_off`, `glass_broken`, `glass_timeline` and `signs_errno`. `has_lock`: postmaster.pid is there. */
 void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state *state);
 

@@ -5,8 +5,8 @@
  * The proofs:
  *   closed   The guard answered from a process that stands in this data directory. It reports that it enforces, that closed_epoch >= the
  *            epoch, and that it is closed now: a guard that is open under a later epoch lets commits pass, whoever opened it.
- *   stopped  For every other instance: the running server claims the directory (lease_guard/claim.h), only one can, and no orphan commits.
- *            Without a server: no process stands in the directory or claims it, nothing is attached to the shared memory that postmaster.pid names, and
+ *   stopped  For every other instance: the running server locks the directory (lease_guard/directory_lock.h), only one can, and no orphan commits.
+ *            Without a server: no process stands in the directory or locks it, nothing is attached to the shared memory that postmaster.pid names, and
  *            nobody serves the guard's socket, all seen after the directory was sealed. A dead postmaster alone proves nothing,
  *            since its backends may still commit.
  * Backends without a postmaster are ended by SIGKILL. A server whose guard does not answer is ended only when `stop` is set. */

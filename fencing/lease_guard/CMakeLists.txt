@@ -22,7 +22,7 @@ function(coord_postgres_module name)
 endfunction()
 
 coord_postgres_module(lease_guard lease_guard.c guard_clock.c guard_rules.c guard_state.c guard_commit.c guard_protocol.c guard_worker.c
-                      guard_sql.c guard_claim.c guard_clients.c guard_held.c guard_holding.c guard_partner.c partner_rules.c guard_timeline.c guard_seal.c guard_volumes.c break_glass.c clone_mark.c)
+                      guard_sql.c guard_lock.c guard_clients.c guard_held.c guard_holding.c guard_partner.c partner_rules.c guard_timeline.c guard_seal.c guard_volumes.c break_glass.c clone_mark.c)
 target_link_options(lease_guard PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/lease_guard.map -Wl,--no-undefined-version)
 set_target_properties(lease_guard PROPERTIES LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/lease_guard.map)
 

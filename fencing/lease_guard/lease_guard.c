@@ -5,7 +5,7 @@
  * promotion that did not happen; guard_seal.c is for a start without this library; guard_clients.c sends clients to the new primary;
  * clone_mark.c keeps a drill's copy from ever being one of the service's servers; break_glass.c is the operator's way past all of it.
  * guard_partner.c holds an answer back until the standby of a synchronous service has the commit; guard_volumes.c refuses a start without
- * the volume of a tablespace, and guard_claim.c one beside another server. This file loads them. */
+ * the volume of a tablespace, and guard_lock.c one beside another server. This file loads them. */
 #include "postgres.h"
 
 #include <inttypes.h>
@@ -25,11 +25,11 @@
 
 #include "break_glass.h"
 #include "clone_mark.h"
-#include "guard_claim.h"
 #include "guard_clients.h"
 #include "guard_commit.h"
 #include "guard_held.h"
 #include "guard_holding.h"
+#include "guard_lock.h"
 #include "guard_seal.h"
 #include "guard_state.h"
 #include "guard_timeline.h"
@@ -184,7 +184,7 @@ void _PG_init(void)
              errhint(
                  "Add it there and restart the server. If it is there already, this session has named another copy of "
                  "the library than the server's.")));
-    guard_claim();
+    guard_lock_directory();
     define_settings();
     is_clone = clone_mark_read();
     glass_broken = !is_clone && break_glass_read();

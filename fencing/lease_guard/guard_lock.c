@@ -1,6 +1,6 @@
 #include "postgres.h"
 
-#include "guard_claim.h"
+#include "guard_lock.h"
 
 #include <pthread.h>
 #include <unistd.h>
@@ -8,19 +8,19 @@
 #include "miscadmin.h"
 #include "storage/ipc.h"
 
-#include "claim.h"
+#include "directory_lock.h"
 
-static int claimed_fd = -1;
+static int locked_fd = -1;
 
 static void let_go(void)
 {
-    if (claimed_fd >= 0)
-        close(claimed_fd);
-    claimed_fd = -1;
+    if (locked_fd >= 0)
+        close(locked_fd);
+    locked_fd = -1;
 }
 
 /* pg_ctl restart begins when postmaster.pid is gone, and PostgreSQL removes that after this callback. With another code, sessions may be left: they end with this
- * process, and so does the claim. */
+ * process, and so does the lock. */
 static void on_exit_in_order(int code, Datum unused)
 {
     (void)unused;
@@ -28,18 +28,18 @@ static void on_exit_in_order(int code, Datum unused)
         let_go();
 }
 
-/* It claims first and asks then, so of two servers that start at once at least one sees the other. It does not wait for the other to end: PostgreSQL has
+/* It locks first and asks then, so of two servers that start at once at least one sees the other. It does not wait for the other to end: PostgreSQL has
  * already read the control file, and written the postmaster.pid that the other would remove.
  * Children let go at once. The logger may outlive a server for as long as a program of archive_command does, and no orphan commits (guard_is_orphan). */
-void guard_claim(void)
+void guard_lock_directory(void)
 {
-    struct flock claim = { .l_type = F_RDLCK, .l_whence = SEEK_SET };
+    struct flock lock = { .l_type = F_RDLCK, .l_whence = SEEK_SET };
     int other = -1;
 
-    claimed_fd = open(DataDir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (claimed_fd >= 0 && fcntl(claimed_fd, F_OFD_SETLK, &claim) == 0 &&
+    locked_fd = open(DataDir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (locked_fd >= 0 && fcntl(locked_fd, F_OFD_SETLK, &lock) == 0 &&
         (errno = pthread_atfork(NULL, NULL, let_go)) == 0)
-        other = claim_of_another(claimed_fd);
+        other = directory_locked_by_another(locked_fd);
     on_proc_exit(on_exit_in_order, 0);
     if (other < 0)
         ereport(FATAL, (errcode_for_file_access(),
