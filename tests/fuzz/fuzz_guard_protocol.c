@@ -5,6 +5,7 @@
 #include "access/xlog.h"
 #include "miscadmin.h"
 #include "port/atomics.h"
+#include "storage/pmsignal.h"
 
 #include "guard_clients.h"
 #include "guard_clock.h"
@@ -84,6 +85,14 @@ void guard_partner_renewed(int64 t0_us)
 }
 
 /* What the two files use of PostgreSQL. */
+bool IsUnderPostmaster;
+volatile sig_atomic_t postmaster_possibly_dead;
+
+bool PostmasterIsAliveInternal(void)
+{
+    return true;
+}
+
 bool LWLockAcquire(LWLock *l, LWLockMode mode)
 {
     (void)l;
