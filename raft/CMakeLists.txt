@@ -7,6 +7,6 @@ coord_room(coord_raft_core SOURCES append_cut.c entry.c former.c io_guard.c io_g
            LINKS coord_core coord_libraft)
 
 # The same on a libuv loop and a real disk: what coordd links.
-coord_room(coord_raft SOURCES amnesia.c hello.c dial.c transport.c messages.c segment.c receipt.c loop_watch.c space_watch.c
+coord_room(coord_raft SOURCES amnesia.c hello.c dial.c transport.c frame.c messages.c segment.c receipt.c loop_watch.c space_watch.c
            storage_check.c storage_files.c storage_recover.c storage_uv.c storage_bootstrap.c node_uv.c
            LINKS coord_raft_core coord_io_net coord_io_channel)

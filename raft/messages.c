@@ -6,7 +6,6 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/crc32c.h"
 #include "base/memory.h"
 #include "io/log.h"
 
@@ -14,11 +13,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FRAME_HEADER_BYTES 12
 #define RETRY_MS 150       /* between two attempts to connect */
 #define SWEEP_IDLE_MS 1000 /* between two sweeps while all peers are connected */
 #define ALONE_MS 10000     /* for which the twin's connection may live while this one cannot be made */
 #define EVICTIONS_MAX 5    /* of a peer's living connection by its next, each within HELLO_TIMEOUT_MS of the last */
+#define DOUBLED_MS 60000   /* for which such a row of evictions is remembered */
 /* So much is encrypted at once. A whole snapshot would hold up the loop for a heartbeat. */
 #define WRITE_BYTES ((size_t)128 * 1024)
 #define KEPT_BYTES ((size_t)256 * 1024) /* a larger input buffer is freed when it is empty */
@@ -247,18 +246,11 @@ static void peer_dial(struct peer *p)
 static struct frame *frame_create(uint8_t type, uint8_t *payload, size_t length)
 {
     struct frame *f = realloc(payload, sizeof *f + FRAME_HEADER_BYTES + length);
-    struct writer w;
     if (f == NULL)
         return NULL;
     memmove(f->bytes + FRAME_HEADER_BYTES, f, length);
     *f = (struct frame){ .length = FRAME_HEADER_BYTES + length };
-    writer_init(&w, f->bytes, FRAME_HEADER_BYTES);
-    writer_u32(&w, (uint32_t)length);
-    writer_u8(&w, type);
-    writer_u8(&w, 0);
-    writer_u16(&w, 0);
-    writer_u32(&w, crc32c(crc32c(0, f->bytes, w.used), f->bytes + FRAME_HEADER_BYTES, length));
-    ASSERT(writer_ok(&w) && w.used == FRAME_HEADER_BYTES);
+    frame_write_header(f->bytes, type, length);
     return f;
 }
 
@@ -320,32 +312,6 @@ static void in_fail(struct peer *p, const struct error *err)
         log_end(p, "in", err);
 }
 
-/* Reads the frame at `offset` of the input. `out->bytes` is NULL while the frame is not complete. */
-static enum status frame_read(const struct peer *p, size_t offset, struct message *out, struct error *err)
-{
-    const uint8_t *frame = p->input + offset;
-    struct reader r;
-    *out = (struct message){ .from = p->id, .address = p->address };
-    reader_init(&r, frame, p->used - offset);
-    out->length = reader_u32(&r);
-    out->type = reader_u8(&r);
-    uint8_t zero = reader_u8(&r);
-    uint16_t zeros = reader_u16(&r);
-    uint32_t crc = reader_u32(&r);
-    if (!reader_ok(&r))
-        return STATUS_OK;
-    if (out->length > p->messages->config.payload_max_bytes)
-        return error_set(err, STATUS_CORRUPT, "it announces %zu bytes", out->length);
-    if (zero != 0 || zeros != 0)
-        return error_set(err, STATUS_CORRUPT, "the header of its frame is broken");
-    if (out->length > r.length - r.used)
-        return STATUS_OK;
-    if (crc != crc32c(crc32c(0, frame, FRAME_HEADER_BYTES - 4), frame + FRAME_HEADER_BYTES, out->length))
-        return error_set(err, STATUS_CORRUPT, "the checksum of its frame is wrong");
-    out->bytes = frame + FRAME_HEADER_BYTES;
-    return STATUS_OK;
-}
-
 static void on_next_turn(uv_idle_t *idle);
 
 static void in_pause(struct peer *p)
@@ -361,11 +327,11 @@ static void in_pause(struct peer *p)
 static void deliver(struct peer *p)
 {
     const struct messages_config *config = &p->messages->config;
-    struct message message;
     struct error err;
     size_t offset = 0;
     while (offset < p->used && !p->paused) {
-        enum status status = frame_read(p, offset, &message, &err);
+        struct message message = { .from = p->id, .address = p->address };
+        enum status status = frame_read(p->input + offset, p->used - offset, config->payload_max_bytes, &message, &err);
         if (status == STATUS_OK && message.bytes == NULL)
             break;
         if (status == STATUS_OK)
@@ -504,6 +470,14 @@ node_id messages_recovered_peer(const struct messages *m)
 {
     for (const struct peer *p = m->peers; p < m->peers + MESSAGES_PEERS_MAX; p++)
         if (p->recovered && p->member)
+            return p->id;
+    return 0;
+}
+
+node_id messages_doubled_peer(const struct messages *m)
+{
+    for (const struct peer *p = m->peers; p < m->peers + MESSAGES_PEERS_MAX; p++)
+        if (p->member && p->evictions >= EVICTIONS_MAX && uv_now(m->config.loop) - p->evicted_ms < DOUBLED_MS)
             return p->id;
     return 0;
 }

@@ -1,11 +1,10 @@
 /* Framed messages from node to node: one connection to each peer, dialed again when it ends, and one from each peer. A node has two of these
  * objects, one for Raft and one for our own messages (message_link.h), so that a snapshot does not hold up a renewal.
- * Decides what is dropped: every message to a peer that is not connected, or for which too much is waiting already.
- *
- * On the wire: u32 payload length, u8 type, u8 zero, u16 zero, u32 CRC-32C of these 8 bytes and the payload, then the payload. */
+ * Decides what is dropped: every message to a peer that is not connected, or for which too much is waiting already. */
 #ifndef COORD_RAFT_MESSAGES_H
 #define COORD_RAFT_MESSAGES_H
 
+#include "raft/frame.h"
 #include "raft/message_link.h"
 #include "raft/rnode.h"
 #include "raft/transport.h"
@@ -13,15 +12,6 @@
 #define MESSAGES_PEERS_MAX (3 * NODES_MAX) /* the members, and nodes that may be newer than this node's list */
 
 struct messages; /* opaque */
-
-/* Borrowed for the call of `receive`. */
-struct message {
-    node_id from;        /* proved by the certificate of the connection */
-    const char *address; /* the sender's: from the member list, or from its hello if it is not in the list */
-    uint8_t type;
-    const uint8_t *bytes;
-    size_t length;
-};
 
 struct messages_config {
     uv_loop_t *loop;
@@ -52,6 +42,8 @@ void messages_follow_members(struct messages *m);
 /* A member that says that a forced recovery has ended this node's generation; 0: none. The claim counts until that peer accepts a dial or is removed,
  * even if the peer falls silent. */
 node_id messages_recovered_peer(const struct messages *m);
+/* A member as which two processes have connected in turn within the last minute; 0: none. */
+node_id messages_doubled_peer(const struct messages *m);
 bool messages_has_room(struct messages *m, node_id from);
 /* Takes the channel (ready, paused) of a peer whose hello was accepted. Needs messages_has_room. */
 void messages_accept(struct messages *m, const struct hello *hello, struct channel *channel);

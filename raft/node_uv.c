@@ -568,6 +568,11 @@ node_id node_uv_recovered_member(const struct node_uv *n)
     return id != 0 && rnode_address(n->rnode, id) != NULL ? id : 0;
 }
 
+node_id node_uv_doubled_member(const struct node_uv *n)
+{
+    return n->messages != NULL ? messages_doubled_peer(n->messages) : 0;
+}
+
 struct transport_counters node_uv_counters(const struct node_uv *n)
 {
     struct transport_counters c = transport_counters(n->transport);

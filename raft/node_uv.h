@@ -59,6 +59,7 @@ uint64_t node_uv_cluster(const struct node_uv *n);
 const struct storage_generation *node_uv_generation(const struct node_uv *n);
 /* A member that says that a forced recovery has ended that generation; 0: none. */
 node_id node_uv_recovered_member(const struct node_uv *n);
+node_id node_uv_doubled_member(const struct node_uv *n); /* that has run twice within the last minute; 0: none */
 
 struct transport_counters node_uv_counters(const struct node_uv *n);
 struct space node_uv_space(const struct node_uv *n); /* on the log's disk; a few seconds old, unless the disk hangs */

@@ -48,6 +48,7 @@ struct api_node {
     const struct tls_context *signer; /* signs reports; borrowed; NULL: the node has no certificate */
     const char *tls_error;            /* why new certificate files cannot be used; "" or NULL: they can. Borrowed */
     const char *distrusted;           /* a node whose authority this node lacks; NULL: none. Borrowed */
+    node_id doubled;                  /* a member as which two processes connect; 0: none */
     struct transport_counters connections; /* of other nodes */
     struct space space;                    /* on the disk of the log */
     const char *data_dir;                  /* on that disk; borrowed */

@@ -142,13 +142,24 @@ static bool name_differs(const struct state *s, const struct api_node *node, str
     return true;
 }
 
+/* Raft and every proof assume that each node exists once (docs/safety.md, Limits). */
+static bool member_is_doubled(const struct state *s, const struct api_node *node, struct allowed_lack *lack)
+{
+    if (node->doubled == 0)
+        return false;
+    text_set(lack->what, sizeof lack->what, "two processes connect as node %s, so a failover may give two primaries",
+             state_node_name(s, node->doubled));
+    text_set(lack->fix, sizeof lack->fix, "find the copy of that node's machine, and switch it off");
+    return true;
+}
+
 /* Adds everything that would keep a step from working at this host. */
 static void find_lacks(const struct api_node *node, struct lacks *found)
 {
     const struct state *s = found->s;
     struct allowed_lack difference;
-    bool differs = site_differs(s, node, &difference) || name_differs(s, node, &difference) ||
-                   timing_differs(s, node, &difference);
+    bool differs = member_is_doubled(s, node, &difference) || site_differs(s, node, &difference) ||
+                   name_differs(s, node, &difference) || timing_differs(s, node, &difference);
 
     for (unsigned i = 0; i < s->service_end; i++) {
         if (!s->services[i].present || (found->only != NULL && !text_equal(s->services[i].config.name, found->only)))

@@ -56,6 +56,7 @@ static void describe_node(void *ctx, struct api_node *out)
     out->clocks = &d->node.clocks;
     if (d->raft != NULL) {
         out->connections = node_uv_counters(d->raft);
+        out->doubled = node_uv_doubled_member(d->raft);
         out->space = node_uv_space(d->raft);
         out->cluster = node_uv_cluster(d->raft);
         out->generation = node_uv_generation(d->raft)->number;

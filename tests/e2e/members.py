@@ -2,8 +2,12 @@
 from __future__ import annotations
 
 import dataclasses
+import signal
+from pathlib import Path
 
 from lab.coord import CoordNode
+from lab.network import COORD_PORT
+from lab.postgres import USER
 from tests.e2e.scenario import Stage, scenario
 
 
@@ -172,3 +176,27 @@ def a_leader_may_be_stopped_as_soon_as_its_removal_has_returned(stage: Stage) ->
     if leader.alive():
         leader.kill()
     lab.until(lambda: lab.node("a1").ctl("pause", "app"), 30, "a decision of the other two")
+
+
+@scenario(suite="on-call")
+def status_names_a_node_that_runs_twice(stage: Stage) -> None:
+    """As when a snapshot of the witness's machine is started in a network of its own, from which it reaches a1."""
+    lab, witness, a1 = stage.lab, stage.lab.node("c1"), stage.lab.node("a1")
+    copy = witness.directory / "copy"
+    lab.processes.run(["mkdir", str(copy)], user=USER)
+    witness.kill()
+    lab.processes.run(["cp", "-a", str(witness.directory / "coord"), str(copy)])
+    witness.start()
+    stage.await_health("ok", "")
+    (copy / "node.yaml").write_text(witness.config_text().replace(str(witness.directory), str(copy)), encoding="utf-8")
+    inside = f"ip link set lo up && exec socat TCP-LISTEN:{COORD_PORT},bind={a1.me.address},fork UNIX:{copy}/link"
+    lab.processes.start("link.outside", ["socat", f"UNIX-LISTEN:{copy}/link,fork", f"TCP:{a1.raft_address}"], copy / "link.log")
+    network = lab.processes.start("link.inside", ["unshare", "--net", "sh", "-c", inside], copy / "link.log")
+    lab.until(lambda: Path(f"/proc/{network.pid}/comm").read_text(encoding="ascii") == "socat\n", 10, "the network of the copy")
+    twin = lab.processes.start("copy.coordd", [str(witness.programs / "coordd"), "run", "-c", str(copy / "node.yaml")], copy / "coordd.log", user=USER,
+                               netns=network.pid)
+    stage.await_health("warning", "node a1 has a warning about this service")
+    stage.expect(all("two processes connect as node c1" in node.get("/v1/status")[1] for node in (a1, lab.node("b1"))), "a1 and b1 name the node")
+    lab.processes.end(twin, signal.SIGKILL)
+    lab.until(lambda: witness.service()["health"] == "ok", 90, "the end of the warning")
+    stage.nothing_moved()

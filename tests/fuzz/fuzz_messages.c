@@ -7,6 +7,7 @@ static void fuzz_channel_close(struct channel *c, void (*closed)(void *ctx), voi
 #include "raft/messages.c" /* NOLINT: its static functions are what is tested */
 #undef channel_close
 
+#include "base/crc32c.h"
 #include "tests/fuzz/fuzz.h"
 
 #define STREAM_MAX_BYTES (256 * 1024)

@@ -237,12 +237,14 @@ TEST(two_processes_that_connect_as_one_node_are_told)
     bool closed = false;
 
     connect_both(NULL, NULL);
+    assert_int_equal(messages_doubled_peer(one.messages), 0);
     original = two.messages;
     messages_open(&two);
     refusal = "two processes connect as this node";
     while (refusals == 0)
         uv_run(&loop, UV_RUN_ONCE);
     assert_true(transport_counters(one.transport).accepted > 5);
+    assert_int_equal(messages_doubled_peer(one.messages), 2);
     messages_close(original, set_flag, &closed);
     close_both();
     await(&closed);
