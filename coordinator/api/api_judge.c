@@ -242,8 +242,8 @@ static void judge_logins(const struct state *s, const struct service *svc, struc
     if (svc->operation.state == OPERATION_PREPARING)
         api_way_out(out,
                     "the switchover needs a login there, too; if it hangs: coordctl abort %" PRIu64
-                    ", and then, to accept a loss: coordctl promote %s -s %s --force=gap --reason \"WHY\" --confirm %s",
-                    svc->operation.id, state_site_name(s, svc->operation.to), svc->config.name, svc->config.name);
+                    ", and then, to accept a loss: coordctl promote %s -s %s --force=gap --reason \"WHY\"",
+                    svc->operation.id, state_site_name(s, svc->operation.to), svc->config.name);
 }
 
 /* PostgreSQL works but the application does not, for example after a reboot. That starts no failover. */

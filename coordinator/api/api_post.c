@@ -79,9 +79,9 @@ static void override_command(const struct state *s, const struct command_operati
     else if (firm != 0)
         text_set(out, capacity, "%s (nobody can override this)", gates_say(s, service, site, firm, s->now_ms).text);
     else
-        text_set(out, capacity, "%scoordctl promote %s -s %s --force=%s --reason \"WHY\" --confirm %s",
+        text_set(out, capacity, "%scoordctl promote %s -s %s --force=%s --reason \"WHY\"",
                  api_price_of_force(s, start, no).text, state_site_name(s, site), name,
-                 gates_words(no | start->overrides).text, name);
+                 gates_words(no | start->overrides).text);
 }
 
 static void answer_gates(const struct state *s, struct http_exchange *x, const struct command_operation_start *start,

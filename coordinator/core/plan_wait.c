@@ -57,8 +57,8 @@ static void way_out(const struct state *s, const struct operation *op, enum step
                  op->id, op->id, name);
         return;
     case PLAN_WAY_ELSEWHERE:
-        text_add(out->way_out, sizeof out->way_out,
-                 "coordctl promote SITE -s %s --force=operation --reason \"WHY\" --confirm %s", service, service);
+        text_add(out->way_out, sizeof out->way_out, "coordctl promote SITE -s %s --force=operation --reason \"WHY\"",
+                 service);
         return;
     }
 }
@@ -211,9 +211,9 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
         out->what = phrase_of(PHRASE_WAIT_STANDBY, "%s", phrase_of(PHRASE_NO_PARTNER, "").facts);
         text_set(out->way_out, sizeof out->way_out,
                  "%scoordctl abort %" PRIu64
-                 "; then, to accept a loss: coordctl promote %s -s %s --force=gap --reason \"WHY\" --confirm %s",
+                 "; then, to accept a loss: coordctl promote %s -s %s --force=gap --reason \"WHY\"",
                  service_may_write_unleased(svc) ? "the old primary may still take writes; to keep them: " : "", op->id,
-                 state_site_name(s, op->to), svc->config.name, svc->config.name);
+                 state_site_name(s, op->to), svc->config.name);
         return;
     }
     if (op->state == OPERATION_RUNNING && !promotion_has_proof(svc)) {

@@ -247,6 +247,8 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
 /* What a person's confirmation refers to. */
 struct situation {
     char primary[NAME_MAX_BYTES];
+    bool serves; /* the primary holds a live lease, and is not accused */
+    int64_t epoch;
     int64_t operation; /* 0: none is active */
 };
 
@@ -254,13 +256,30 @@ static int situation_read(const struct ctl *ctl, struct situation *out)
 {
     int exit_code;
     struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, "").text, NULL, &exit_code);
+    const struct json_t *site;
 
     if (answer == NULL)
         return exit_code;
     text_set(out->primary, sizeof out->primary, "%s", ctl_word_or(answer, "primary", "no site"));
+    site = ctl_find(json_look(answer, "sites"), "site", out->primary);
+    out->serves = ctl_is(json_look(answer, "lease"), "state", "live") &&
+                  (ctl_is(site, "verdict", "up") || ctl_is(site, "verdict", "degraded"));
+    out->epoch = json_look_int(answer, "epoch", 0);
     out->operation = json_look_int(json_look(answer, "operation"), "id", 0);
     json_free(answer);
     return CTL_OK;
+}
+
+/* NULL, or what has happened that the person did not agree to. A primary that is back has taken writes, and a forced move would lose those too. */
+static const char *situation_change(const struct situation *shown, const struct situation *now)
+{
+    if (!text_equal(now->primary, shown->primary))
+        return "the service has moved";
+    if (now->operation != 0 && now->operation != shown->operation)
+        return "an operation has begun";
+    if (now->serves && !shown->serves)
+        return "the primary has come back";
+    return now->epoch != shown->epoch ? "the primary has been given a new lease" : NULL;
 }
 
 /* A person may hesitate for minutes, and the node would apply the command to whatever it finds then. */
@@ -272,7 +291,8 @@ int ctl_confirm(const struct ctl *ctl, const char *what)
 
     if (exit_code != CTL_OK)
         return exit_code;
-    (void)fprintf(ctl->err, "%s\nIts primary is %s. Type the service's name to go on: ", what, shown.primary);
+    (void)fprintf(ctl->err, "%s\nIts primary is %s, which %s. Type the service's name to go on: ", what, shown.primary,
+                  shown.serves ? "is serving now" : "is not seen to serve");
     (void)fflush(ctl->err);
     if (fgets(line, sizeof line, stdin) == NULL)
         line[0] = '\0';
@@ -280,10 +300,9 @@ int ctl_confirm(const struct ctl *ctl, const char *what)
     if (strcmp(line, ctl->service) != 0)
         return ctl_fail(ctl, STATUS_REFUSED, NULL, "you did not type the service's name; nothing was done");
     exit_code = situation_read(ctl, &now);
-    if (exit_code == CTL_OK &&
-        (!text_equal(now.primary, shown.primary) || (now.operation != 0 && now.operation != shown.operation)))
+    if (exit_code == CTL_OK && situation_change(&shown, &now) != NULL)
         return ctl_fail(ctl, STATUS_REFUSED, ctl_format("coordctl status %s, and decide anew", ctl->service).text,
-                        "the service has moved, or an operation has begun, while you were asked; nothing was done");
+                        "%s while you were asked; nothing was done", situation_change(&shown, &now));
     return exit_code;
 }
 

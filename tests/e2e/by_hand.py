@@ -77,9 +77,18 @@ def an_override_at_a_terminal_counts_only_for_the_primary_that_was_shown(stage: 
     node = stage.lab.node("site-c")
     stage.expect("did not type" in force_at_a_terminal(stage, "site-b", b"yes"), "another word does nothing")
     said = force_at_a_terminal(stage, "site-a", b"app", lambda: node.ctl_text("switchover", "site-b", "-s", "app", timeout_s=120))
-    stage.expect("Its primary is site-a" in said and "while you were asked" in said, "a move meanwhile voids the confirmation")
+    stage.expect("Its primary is site-a, which is serving now" in said and "while you were asked" in said, "a move meanwhile voids the confirmation")
     stage.expect(node.service()["primary"] == "site-b", "the service stays where the colleague has moved it")
     node.ctl_text("pause", "app")
+    stage.lab.b.freeze()
+    stage.lab.until(lambda: node.service()["lease"]["state"] == "expired", 30, "the end of the lease")
+
+    def come_back() -> None:
+        stage.lab.b.resume()
+        stage.lab.until(lambda: node.service()["lease"]["state"] == "live" and node.ctl_text("promote", "site-a", "--force=paused", "--reason", "a test", "--confirm", "app", "--dry-run"),
+                        40, "the primary back")
+    said = force_at_a_terminal(stage, "site-a", b"app", come_back)
+    stage.expect("is not seen to serve" in said and "while you were asked" in said, "a primary that comes back voids it, too")
     said = force_at_a_terminal(stage, "site-a", b"app")
     stage.expect(said.startswith("0 ") and node.service()["primary"] == "site-a", "otherwise the name confirms it")
 

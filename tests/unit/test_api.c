@@ -164,7 +164,7 @@ TEST(a_gate_says_no_with_its_reason_and_the_exact_override)
     assert_string_equal(answer_text("status"), "refused");
     assert_string_equal(answer_text("fix"),
                         "to move without a switchover, which may lose the last writes of site-a: coordctl "
-                        "promote site-b -s app --force=paused --reason \"WHY\" --confirm app");
+                        "promote site-b -s app --force=paused --reason \"WHY\"");
     gates = json_look(answer, "gates");
     for (size_t i = 0; i < json_item_count(gates); i++)
         if (strcmp(json_look_text(json_item(gates, i), "gate"), "paused") == 0) {

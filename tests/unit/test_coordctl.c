@@ -369,7 +369,7 @@ TEST(a_gates_no_is_printed_with_the_override_which_then_works)
     assert_int_equal(run("promote", "site-b", "-s", "app"), 1);
     assert_says(err, "coordctl: refused: ");
     assert_says(err, "  gate paused says no: it is paused by ");
-    assert_says(err, "of site-a: coordctl promote site-b -s app --force=paused --reason \"WHY\" --confirm app\n");
+    assert_says(err, "of site-a: coordctl promote site-b -s app --force=paused --reason \"WHY\"\n");
     assert_int_equal(run("promote", "site-b", "-s", "app", "--json"), 1);
     assert_string_equal(json_look_text(parsed(), "status"), "refused");
     assert_int_equal(run("promote", "site-b", "-s", "app", "--force=paused", "--reason", "x", "--confirm", "wrong"), 1);
