@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "config/services.h"
 #include "core/fsm.h"
+#include "io/log.h"
 
 #include <inttypes.h>
 #include <malloc.h>
@@ -254,11 +255,22 @@ static bool refuses_base(const struct applying *a)
     return true;
 }
 
+/* Whoever presses Ctrl-C on a wrong file applies the old one next, and is told that nothing differs. So the wrong one must not arrive after that. */
+static bool is_abandoned(const struct applying *a)
+{
+    if (!http_client_has_left(a->x))
+        return false;
+    log_event(LOG_LEVEL_INFO, "apply_abandoned", "who=%s reason=%s", a->who,
+              "the client has left; nothing was applied");
+    api_refuse(a->x, STATUS_CANCELED, NULL, "the client has left; nothing was applied");
+    return true;
+}
+
 static void on_places_tried(void *ctx, bool all, const char *why)
 {
     struct applying *a = ctx;
 
-    if (all && !refuses_base(a)) { /* the logins may have taken seconds */
+    if (all && !is_abandoned(a) && !refuses_base(a)) { /* the logins may have taken seconds */
         submit_next(a);
         return;
     }
@@ -357,7 +369,7 @@ static void on_file_read(uv_work_t *work, int status)
     } else if (a->mistakes != NULL) {
         api_answer(a->x, 400, a->mistakes);
         a->mistakes = NULL;
-    } else if (!refuses_base(a)) {
+    } else if (!is_abandoned(a) && !refuses_base(a)) {
         apply(a);
         return;
     }

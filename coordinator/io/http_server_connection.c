@@ -296,6 +296,11 @@ static bool client_has_left(const struct connection *c)
            (socket.revents & POLLHUP) != 0;
 }
 
+bool http_client_has_left(const struct http_exchange *exchange)
+{
+    return exchange->connection == NULL || client_has_left(exchange->connection);
+}
+
 /* It may only read, but also what is costly to tell. */
 static bool is_reader(const struct connection *c)
 {

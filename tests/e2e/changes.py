@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import re
+import socket
 import subprocess
 import time
 
@@ -206,3 +207,19 @@ def a_copy_gets_no_first_lease_while_the_primary_is_open(stage: Stage) -> None:
     stage.expect_writes(witness.service("shop")["primary"] is None and lab.try_write("site-a"), f"no lease: {witness.service('shop')['summary']}")
     restart_with(stage, right)
     lab.until(lambda: witness.service("shop")["lease"]["state"] == "live", 60, "a lease for the primary")
+
+
+@scenario()
+def a_file_whose_apply_was_interrupted_does_not_arrive_later(stage: Stage) -> None:
+    """The new service's servers hang, so the node is still trying them when the person gives up."""
+    lab, node, wrong = stage.lab, stage.lab.node("site-c"), stage.lab.work / "wrong.yaml"
+    right = lab.services_file.read_text(encoding="utf-8")
+    other = right.split("services:\n")[1].split("    takeover:")[0].replace("name: app", "name: other").replace(str(PORT), str(PORT + 1))
+    wrong.write_text(right.replace("mode: auto", "mode: shadow") + other, encoding="utf-8")
+    with socket.create_server((lab.b.address, PORT + 1)) as server, subprocess.Popen(node.ctl_argv("apply", "-f", str(wrong))) as apply:
+        server.settimeout(20)
+        with server.accept()[0]:
+            apply.kill()
+            apply.wait()
+    node.await_log("event=apply_abandoned")
+    stage.expect([service["mode"] for service in node.status()["services"]] == ["auto"], "nothing of the file is applied")
