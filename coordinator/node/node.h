@@ -192,8 +192,8 @@ struct node {
     struct node_service services[SERVICES_MAX];
     /* A line "SERVICE SECONDS" for each kept_s above 0. Whoever runs the node keeps it on the disk, and puts its whole lines back before the log is loaded. */
     char missed_text[SERVICES_MAX * (NAME_MAX_BYTES + 6) + 1];
-    struct submission *waiting; /* commands that could not be sent */
-    struct refusals refusals;   /* of commands, as they were logged */
+    struct submission *waiting, *waiting_last; /* commands that could not be sent, the oldest first */
+    struct refusals refusals;                  /* of commands, as they were logged */
     uint64_t refused_commands;
     uint64_t config_version;              /* that the names in `services` are of */
     uint64_t snapshot_bytes, snapshot_us; /* of the last snapshot that this node made; 0: none yet */

@@ -40,8 +40,9 @@ static void wait(struct submission *sub, enum status status)
     struct node *n = sub->node;
 
     sub->status = status;
-    sub->next = n->waiting;
-    n->waiting = sub;
+    sub->next = NULL;
+    *(n->waiting != NULL ? &n->waiting_last->next : &n->waiting) = sub;
+    n->waiting_last = sub;
     if (!is_patient(sub))
         n->ports.wake(n->ports.ctx); /* the patient ones are tried with each tick */
 }
@@ -74,21 +75,34 @@ static void send(struct submission *sub)
         wait(sub, status);
 }
 
+/* An operator's command that still waits; NULL: none. The next one must not overtake it, or a pause could come after its resume. */
+static const struct submission *waiting_order(const struct node *n)
+{
+    const struct submission *sub = n->waiting;
+
+    while (sub != NULL && !(sub->patience.for_leader && is_patient(sub)))
+        sub = sub->next;
+    return sub;
+}
+
 static void submit(struct node *n, const struct command *c, unsigned deadline_ms, struct patience patience,
                    submitted_cb done, void *ctx)
 {
     size_t length = 0;
     enum status status = command_encode(c, n->state->cluster_version, n->entry, RNODE_PAYLOAD_MAX_BYTES, &length);
+    const struct submission *earlier = patience.for_leader ? waiting_order(n) : NULL;
     struct submission *sub = memory_uninitialized(sizeof *sub + length);
 
     *sub = (struct submission){
         .node = n, .patience = patience, .deadline_ms = deadline_ms, .done = done, .ctx = ctx, .length = length
     };
     memcpy(sub->bytes, n->entry, length);
-    if (status == STATUS_OK)
-        send(sub);
-    else
+    if (status != STATUS_OK)
         wait(sub, STATUS_INVALID);
+    else if (earlier != NULL)
+        wait(sub, earlier->status);
+    else
+        send(sub);
 }
 
 void node_submit(struct node *n, const struct command *c, unsigned deadline_ms, submitted_cb done, void *ctx)

@@ -63,3 +63,39 @@ TEST(a_renewal_that_is_handed_on_waits_for_room)
     assert_null(n->waiting);
     end(w);
 }
+
+static void on_ordered(void *ctx, enum status status, const struct outcome *outcome)
+{
+    *(uint64_t *)ctx = status == STATUS_OK ? outcome->index : 0;
+}
+
+/* Or a pause could come after its resume. */
+TEST(an_operators_commands_keep_their_order_through_an_election)
+{
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct world_options options = world_options_default();
+        struct world *w = boot(create_with(seed, &options));
+        struct simnode *n = w->nodes[1];
+        uint64_t index[40] = { 0 };
+
+        for (unsigned host = 0; host < w->net.host_count; host++)
+            w->net.links[n->host][host].ordered = w->net.links[host][n->host].ordered = true; /* as TCP is */
+        simnode_pause(w->nodes[0]);
+        simnode_pause(w->nodes[2]);
+        while (node_knows_leader(&n->node))
+            world_run(w, SIM_US_PER_S / 10);
+        simnode_resume(w->nodes[0]);
+        simnode_resume(w->nodes[2]);
+        for (unsigned i = 0; i < 40; i++) {
+            command_clear(w->scratch, COMMAND_SERVICE_SET);
+            w->scratch->service_set.change = SERVICE_ARM;
+            arena_enter(&n->arena);
+            node_submit_patiently(&n->node, w->scratch, 1000, on_ordered, &index[i]);
+            world_run(w, SIM_US_PER_S / 50);
+        }
+        world_run(w, 5 * SIM_US_PER_S);
+        for (unsigned i = 1; i < 40; i++)
+            assert_true(index[i] > index[i - 1]);
+        end(w);
+    }
+}
