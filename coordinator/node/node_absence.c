@@ -22,6 +22,12 @@ bool node_has_just_woken(const struct node *n)
     return stood_still(n) || (node_was_away(n) && node_now_us(n) < n->absence.wakes_until_us);
 }
 
+/* After a freeze Raft still knows its old leader, and of no entry that it lacks. */
+int64_t node_current_us(const struct node *n)
+{
+    return node_knows_leader(n) && !node_has_just_woken(n) ? rnode_current_us(n->rnode) : n->current_us;
+}
+
 static void on_entered(void *ctx, enum status status, const struct outcome *outcome)
 {
     struct node *n = ctx;

@@ -235,10 +235,9 @@ void node_lead_tick(struct node *n)
 {
     int64_t now_us = node_now_us(n);
 
-    if (node_knows_leader(n)) {
+    if (node_knows_leader(n))
         n->leader_known_us = now_us;
-        n->current_us = rnode_current_us(n->rnode);
-    }
+    n->current_us = node_current_us(n);
     if (!n->leader.leading)
         return;
     leader_tick(&n->leader, n->state, now_us);

@@ -198,7 +198,7 @@ struct serving_seen node_serving_seen(const struct node *n, service_id service)
 {
     const struct node_service *seen = &n->services[service];
 
-    return (struct serving_seen){ .current_us = node_knows_leader(n) ? rnode_current_us(n->rnode) : n->current_us,
+    return (struct serving_seen){ .current_us = node_current_us(n),
                                   .held = seen->held_epoch != 0,
                                   .on_promises = seen->on_promises,
                                   .opened_us = seen->renewed_us,

@@ -23,6 +23,8 @@ static inline const char *node_service_name(const struct node *n, service_id ser
 void node_submit_waiting(struct node *n);
 
 /* node_absence.c: call in each turn and tick. */
+/* When this node's state was last known to be the leader's; -1: never in this life of the process. */
+int64_t node_current_us(const struct node *n);
 void node_absence_follow(struct node *n, bool cut_off);
 
 /* node_lead.c */

@@ -187,3 +187,27 @@ TEST(a_node_that_wakes_in_the_middle_of_a_promotion_first_catches_up)
         end(w);
     }
 }
+
+/* Requests that have waited in its sockets are answered before it has read a leader's news. */
+TEST(a_node_that_wakes_from_a_freeze_knows_the_place_only_when_it_has_caught_up)
+{
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct simnode *witness = a_witness_of_five(seed);
+        struct world *w = witness->world;
+
+        simnode_pause(witness);
+        cut_from(witness, true);
+        world_run(w, 20 * SIM_US_PER_S);
+        assert_false(knows_the_place(witness));
+        simnode_resume(witness);
+        world_run(w, 300 * SIM_US_PER_MS);
+        assert_false(knows_the_place(witness));
+        for (unsigned host = 0; host < w->net.host_count; host++) {
+            net_cut(&w->net, witness->host, host, false);
+            net_cut(&w->net, host, witness->host, false);
+        }
+        world_run(w, 5 * SIM_US_PER_S);
+        assert_true(knows_the_place(witness));
+        end(w);
+    }
+}
