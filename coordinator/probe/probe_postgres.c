@@ -58,7 +58,7 @@ struct line {
     uint32_t late_ms; /* for how long it may be */
     epoch_t epoch;
     struct line *next;
-    char options[sizeof PROBE_OPTIONS + 96];
+    char options[sizeof PROBE_OPTIONS + 112];
 };
 
 struct probe_postgres {
@@ -361,16 +361,22 @@ static void on_timeouts_set(void *ctx, const struct pg_result *result, const str
     line_step(line);
 }
 
+/* A canary waits for a lock as long as its look lasts. With a short lock_timeout of the server, one brief lock would fail several looks in a row. */
+static uint32_t lock_timeout_ms(const struct line *line)
+{
+    return line->probe->kind == POSTGRES_CANARY ? 0 : line->timeout_ms / LOCK_SHARE;
+}
+
 /* After apply has changed probe_timeout. The session is kept: while logins hang, only it shows that the server works. Its socket keeps the old
  * tcp_user_timeout; if that breaks it too early, the look goes on over a new connection. */
 static void set_timeouts(struct line *line)
 {
     char statement_ms[12], lock_ms[12];
-    const char *params[2] = { statement_ms, line->probe->kind != POSTGRES_CANARY ? lock_ms : NULL };
+    const char *params[2] = { statement_ms, lock_ms };
 
     line->timeout_ms = line->queue->timeout_ms;
     text_set(statement_ms, sizeof statement_ms, "%" PRIu32, line->timeout_ms);
-    text_set(lock_ms, sizeof lock_ms, "%" PRIu32, line->timeout_ms / LOCK_SHARE);
+    text_set(lock_ms, sizeof lock_ms, "%" PRIu32, lock_timeout_ms(line));
     pg_query_begin(line->pg, "SELECT set_config('statement_timeout', $1, false), set_config('lock_timeout', $2, false)",
                    params, 2, allow_ms(line), on_timeouts_set, line);
 }
@@ -389,10 +395,9 @@ static void connect_begin(struct line *line)
     (void)snprintf(line->options, sizeof line->options, PROBE_OPTIONS " -c statement_timeout=%" PRIu32 "%s", timeout_ms,
                    p->kind == POSTGRES_CANARY && !p->as_client ? " -c synchronous_commit=local -c coord.canary=on"
                                                                : "");
-    if (p->kind != POSTGRES_CANARY)
-        text_add(line->options, sizeof line->options, " -c lock_timeout=%" PRIu32, timeout_ms / LOCK_SHARE);
     line->reused = false;
     line->timeout_ms = timeout_ms;
+    text_add(line->options, sizeof line->options, " -c lock_timeout=%" PRIu32, lock_timeout_ms(line));
     pg_connect_begin(line->pg, conninfo, line->options, allow_ms(line), on_connected, line);
     explicit_bzero(conninfo, sizeof conninfo);
 }

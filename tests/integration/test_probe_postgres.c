@@ -274,6 +274,22 @@ TEST(a_lowered_timeout_shortens_the_wait_for_a_lock_without_a_login)
     close_probe(probe);
 }
 
+TEST(a_canary_outwaits_a_lock_whatever_the_servers_own_lock_timeout)
+{
+    struct probe *probe = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
+    PGconn *locker = PQconnectdb(server.socket_conninfo);
+    struct seen seen;
+
+    (void)pg_server_sql(&server, "ALTER ROLE coord SET lock_timeout = '10ms'");
+    PQclear(PQexec(locker, "BEGIN; LOCK coord.canary"));
+    assert_true(PQsendQuery(locker, "SELECT pg_sleep(1); COMMIT"));
+    seen = look(probe, PATIENCE_MS);
+    PQfinish(locker);
+    (void)pg_server_sql(&server, "ALTER ROLE coord RESET lock_timeout");
+    expect(seen, PROBE_OK);
+    close_probe(probe);
+}
+
 TEST(a_role_that_may_not_set_its_timeouts_logs_in_with_them)
 {
     struct probe *probe = probe_of(POSTGRES_READ, server.tcp_conninfo);
