@@ -45,7 +45,7 @@ drop() {
 # --- the copy ---
 
 # Whoever owns the database may have put functions of their own first in its search path. A standby refuses every serializable query.
-options='-c search_path=pg_catalog,pg_temp -c default_transaction_isolation=read\ committed -c statement_timeout=0 -c idle_session_timeout=0 -c default_transaction_read_only=off'
+options='-c search_path=pg_catalog,pg_temp -c default_transaction_isolation=read\ committed -c statement_timeout=0 -c idle_session_timeout=0 -c default_transaction_read_only=off -c client_min_messages=error'
 ask() { PGOPTIONS=$options "$bin/psql" -XAtq "$@"; }
 at_standby() { ask -d "$standby" -c "$1"; }
 at_copy() { ask -d "host=$run user=$account dbname=$database" -c "$1"; }

@@ -65,7 +65,7 @@ class CloneTest(unittest.TestCase):
         """The session that keeps the WAL is idle during the copy, which takes seconds at this rate."""
         self.primary.sql("ALTER DATABASE postgres SET default_transaction_isolation = serializable")
         self.primary.sql("ALTER DATABASE postgres SET statement_timeout = 1; ALTER ROLE postgres SET default_transaction_read_only = on")
-        self.standby.configure({"idle_session_timeout": "500", "lc_monetary": "'POSIX'"})
+        self.standby.configure({"idle_session_timeout": "500", "client_min_messages": "debug5", "lc_monetary": "'POSIX'"})
         self.standby.restart()
         self.clone("make", rate="10240")
         self.assertNotIn("idle-session timeout", self.standby.log())
