@@ -85,9 +85,9 @@ struct schedule_row schedule_row(const struct service *svc, unsigned row, int64_
     if (!check || r.last_ms != 0) /* the first check is due at once */
         r.due_ms += days[r.period] * SCHEDULE_DAY_MS;
     if (moves_unattended(svc, row)) {
-        /* Up to half a day early, or the length of a weekly drill would cost it a week. An annual drill is never late, since it could skip a calendar year.
+        /* Up to half a day early, or the length of a weekly drill would cost it a week. A monthly or annual one is never late, since it could skip a calendar month or year.
          * An hour that began before it was configured was not missed. */
-        int64_t early_ms = r.period == PERIOD_ANNUALLY ? WEEK_MS : SCHEDULE_DAY_MS / 2;
+        int64_t early_ms = r.period == PERIOD_MONTHLY || r.period == PERIOD_ANNUALLY ? WEEK_MS : SCHEDULE_DAY_MS / 2;
         int64_t from_ms = r.due_ms - early_ms, planned_ms = svc->schedule.planned_ms[row];
 
         r.due_ms = next_hour(&svc->config.drills, from_ms > planned_ms ? from_ms : planned_ms);

@@ -567,11 +567,14 @@ TEST_ON(no_move_begins_that_needs_a_person, struct core *k)
     assert_false(schedule_next(&k->state, APP, schedule_row(svc, DRILL_LOSS, k->now_ms).due_ms, true, &next));
 }
 
-TEST_ON(an_annual_move_is_due_within_the_year_whatever_its_day, struct core *k)
+TEST_ON(a_move_is_due_within_its_year_or_month_whatever_its_day, struct core *k)
 {
     for (enum weekday day = DAY_NEVER + 1; day <= DAY_SUNDAY; day++) {
         plan_drills(k, (struct drills_config){ .switchover = PERIOD_ANNUALLY, .move_day = day });
         assert_in_range(schedule_row(core_app(k), DRILL_SWITCHOVER, k->now_ms).due_ms - k->now_ms,
                         357 * SCHEDULE_DAY_MS, 365 * SCHEDULE_DAY_MS);
+        plan_drills(k, (struct drills_config){ .switchover = PERIOD_MONTHLY, .move_day = day });
+        assert_in_range(schedule_row(core_app(k), DRILL_SWITCHOVER, k->now_ms).due_ms - k->now_ms, 22 * SCHEDULE_DAY_MS,
+                        30 * SCHEDULE_DAY_MS);
     }
 }
