@@ -495,7 +495,8 @@ void messages_accept(struct messages *m, const struct hello *hello, struct chann
         p->evictions = uv_now(m->config.loop) - p->evicted_ms < HELLO_TIMEOUT_MS ? p->evictions + 1 : 1;
         p->evicted_ms = uv_now(m->config.loop);
         if (p->evictions >= EVICTIONS_MAX)
-            m->config.refused(m->config.ctx, p->id, "two processes connect as this node: switch off the copy");
+            m->config.refused(m->config.ctx, p->id,
+                              "two processes connect as this node, or something keeps resetting its connections");
     }
     in_drop(p); /* the peer dialed again, so its old connection is dead */
     p->in = channel;

@@ -147,9 +147,12 @@ static bool member_is_doubled(const struct state *s, const struct api_node *node
 {
     if (node->doubled == 0)
         return false;
-    text_set(lack->what, sizeof lack->what, "two processes connect as node %s, so a failover may give two primaries",
+    text_set(lack->what, sizeof lack->what,
+             "two processes connect as node %s, or something keeps resetting its connections",
              state_node_name(s, node->doubled));
-    text_set(lack->fix, sizeof lack->fix, "find the copy of that node's machine, and switch it off");
+    text_set(lack->fix, sizeof lack->fix,
+             "if a copy of that node's machine runs, switch the copy off: it can make two primaries; else look at "
+             "firewalls");
     return true;
 }
 
@@ -222,6 +225,7 @@ void api_host_finding(const struct api *api, const char *service, char *out, siz
     if (node.checks != NULL)
         checks_lack(node.checks, !is_way_home(found.s, service, node.id), on_lack, &found);
     node.checks = NULL;
+    node.doubled = 0; /* a bad link can look the same for a minute, and a finding may switch the failover off */
     find_lacks(&node, &found);
     host = judge_host(&node, found.first);
     out[0] = '\0';

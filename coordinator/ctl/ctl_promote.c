@@ -247,7 +247,7 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
 /* What a person's confirmation refers to. */
 struct situation {
     char primary[NAME_MAX_BYTES];
-    bool serves; /* the primary holds a live lease, and is not accused */
+    bool serves; /* the primary is not accused, and holds a live lease or needs none */
     int64_t epoch;
     int64_t operation; /* 0: none is active */
 };
@@ -256,13 +256,13 @@ static int situation_read(const struct ctl *ctl, struct situation *out)
 {
     int exit_code;
     struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, "").text, NULL, &exit_code);
-    const struct json_t *site;
+    const struct json_t *site, *lease = json_look(answer, "lease");
 
     if (answer == NULL)
         return exit_code;
     text_set(out->primary, sizeof out->primary, "%s", ctl_word_or(answer, "primary", "no site"));
     site = ctl_find(json_look(answer, "sites"), "site", out->primary);
-    out->serves = ctl_is(json_look(answer, "lease"), "state", "live") &&
+    out->serves = (ctl_is(lease, "state", "live") || ctl_is(lease, "enforcement", "none")) &&
                   (ctl_is(site, "verdict", "up") || ctl_is(site, "verdict", "degraded"));
     out->epoch = json_look_int(answer, "epoch", 0);
     out->operation = json_look_int(json_look(answer, "operation"), "id", 0);
@@ -277,9 +277,7 @@ static const char *situation_change(const struct situation *shown, const struct 
         return "the service has moved";
     if (now->operation != 0 && now->operation != shown->operation)
         return "an operation has begun";
-    if (now->serves && !shown->serves)
-        return "the primary has come back";
-    return now->epoch != shown->epoch ? "the primary has been given a new lease" : NULL;
+    return !shown->serves && (now->serves || now->epoch != shown->epoch) ? "the primary has come back" : NULL;
 }
 
 /* A person may hesitate for minutes, and the node would apply the command to whatever it finds then. */
@@ -301,7 +299,10 @@ int ctl_confirm(const struct ctl *ctl, const char *what)
         return ctl_fail(ctl, STATUS_REFUSED, NULL, "you did not type the service's name; nothing was done");
     exit_code = situation_read(ctl, &now);
     if (exit_code == CTL_OK && situation_change(&shown, &now) != NULL)
-        return ctl_fail(ctl, STATUS_REFUSED, ctl_format("coordctl status %s, and decide anew", ctl->service).text,
+        return ctl_fail(ctl, STATUS_REFUSED,
+                        ctl_format("coordctl status %s, and decide anew; with --confirm %s you are not asked",
+                                   ctl->service, ctl->service)
+                            .text,
                         "%s while you were asked; nothing was done", situation_change(&shown, &now));
     return exit_code;
 }

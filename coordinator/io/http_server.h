@@ -83,7 +83,7 @@ enum status http_server_listen_tcp(struct http_server *server, const char *addre
  * is answered, frees the server and calls `closed`. So http_answer itself may call `closed`. */
 void http_server_destroy(struct http_server *server, void (*closed)(void *ctx), void *ctx);
 
-/* Nobody will read the answer. A client that has only finished sending has not left. */
+/* Nobody is known to wait for the answer. Over TCP a client that has only finished sending looks like one that has ended, and counts as such. */
 bool http_client_has_left(const struct http_exchange *exchange);
 /* The whole answer. Copies. `code` 100..599; `content_type` is constant text. */
 void http_answer(struct http_exchange *exchange, int code, const char *content_type, const void *body,

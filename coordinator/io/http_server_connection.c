@@ -298,7 +298,9 @@ static bool client_has_left(const struct connection *c)
 
 bool http_client_has_left(const struct http_exchange *exchange)
 {
-    return exchange->connection == NULL || client_has_left(exchange->connection);
+    const struct connection *c = exchange->connection;
+
+    return c == NULL || client_has_left(c) || (c->peer_ended && channel_stream(c->channel)->type == UV_TCP);
 }
 
 /* It may only read, but also what is costly to tell. */

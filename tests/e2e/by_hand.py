@@ -81,11 +81,11 @@ def an_override_at_a_terminal_counts_only_for_the_primary_that_was_shown(stage: 
     stage.expect(node.service()["primary"] == "site-b", "the service stays where the colleague has moved it")
     node.ctl_text("pause", "app")
     stage.lab.b.freeze()
-    stage.lab.until(lambda: node.service()["lease"]["state"] == "expired", 30, "the end of the lease")
+    stage.lab.until(lambda: any(site["verdict"] == "down" for site in node.service()["sites"]), 30, "the primary's site down")
 
     def come_back() -> None:
         stage.lab.b.resume()
-        stage.lab.until(lambda: node.service()["lease"]["state"] == "live" and node.ctl_text("promote", "site-a", "--force=paused", "--reason", "a test", "--confirm", "app", "--dry-run"),
+        stage.lab.until(lambda: all(site["verdict"] == "up" for site in node.service()["sites"]) and node.ctl_text("promote", "site-a", "--force=paused", "--reason", "a test", "--confirm", "app", "--dry-run"),
                         40, "the primary back")
     said = force_at_a_terminal(stage, "site-a", b"app", come_back)
     stage.expect("is not seen to serve" in said and "while you were asked" in said, "a primary that comes back voids it, too")

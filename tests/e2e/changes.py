@@ -216,10 +216,15 @@ def a_file_whose_apply_was_interrupted_does_not_arrive_later(stage: Stage) -> No
     right = lab.services_file.read_text(encoding="utf-8")
     other = right.split("services:\n")[1].split("    takeover:")[0].replace("name: app", "name: other").replace(str(PORT), str(PORT + 1))
     wrong.write_text(right.replace("mode: auto", "mode: shadow") + other, encoding="utf-8")
-    with socket.create_server((lab.b.address, PORT + 1)) as server, subprocess.Popen(node.ctl_argv("apply", "-f", str(wrong))) as apply:
-        server.settimeout(20)
-        with server.accept()[0]:
-            apply.kill()
-            apply.wait()
-    node.await_log("event=apply_abandoned")
+    coordctl = str(node.programs / "coordctl")
+    lab.processes.run([coordctl, "pki", "client", str(node.authority), "anna", "--role", "operator"], user=USER)
+    for command in (node.ctl_argv(), [coordctl, "--server", node.api, "--pki", str(node.authority / "anna")]):
+        since = len(node.log.read_text(encoding="utf-8"))
+        with socket.create_server((lab.b.address, PORT + 1)) as server, subprocess.Popen([*command, "apply", "-f", str(wrong)]) as apply:
+            server.settimeout(20)
+            with server.accept()[0]:
+                apply.kill()
+                apply.wait()
+                time.sleep(0.3)  # for the node to learn of it
+        node.await_log("event=apply_abandoned", since)
     stage.expect([service["mode"] for service in node.status()["services"]] == ["auto"], "nothing of the file is applied")
