@@ -362,6 +362,22 @@ static void judge_forgotten_move(const struct state *s, const struct service *sv
     api_way_out(out, COMPARE_SERVERS);
 }
 
+/* The last move has rested on a person's word about a server that needed no lease. Only its own node could close it, or say that it is closed. */
+static bool judge_vouched_primary(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const struct operation *op = &svc->operation;
+
+    if (!op->unleased || op->certificate != CERT_OPERATOR || op->from >= SITES_MAX || op->from == svc->primary ||
+        service_site_heard(s, svc, op->from) || !rival_runs_as_primary(s, &svc->views[op->from]))
+        return false;
+    api_say(out, API_CRITICAL,
+            "there may be two primaries: %s was said to be off, but its server runs, and needed no lease",
+            state_site_name(s, op->from));
+    api_way_out(out, "stop PostgreSQL at %s now, and copy its data directory away: it may have writes that %s lacks",
+                state_site_name(s, op->from), state_site_name(s, svc->primary));
+    return true;
+}
+
 bool api_judge_rival(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     site_id site = rival_besides(svc, SITE_NONE);
@@ -378,7 +394,7 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
         return true;
     }
     if (site == SITE_NONE || (serves && !open))
-        return false;
+        return judge_vouched_primary(s, svc, out);
     api_say(out, API_CRITICAL, "%s %s writes without a lease, but the cluster's primary is %s, which is %s%s", rival,
             open ? "takes" : "may have taken", primary, verdict_word(verdict),
             serves ? ": there may be two primaries" : "");

@@ -405,6 +405,11 @@ void fsm_operator_certificate(struct state *s, const struct command *c, struct o
                    state_node_name(s, waiting), svc->lease.ttl_ms);
         return;
     }
+    if (promotion_old_primary_serves(s, svc)) {
+        fsm_refuse(o, "the server at %s is not off: it answers the probes, and may take writes. Stop it, and try again",
+                   state_site_name(s, svc->lease.site));
+        return;
+    }
     fsm_certify(s, svc, CERT_OPERATOR, c->who);
     event_add(s, FACT_VOUCHED, svc->operation.service, svc->lease.site, svc->operation.id, "%s\t%s", c->who,
               c->operator_certificate.reason);
@@ -487,7 +492,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     (void)operation_move(op, OPERATION_EV_PROMOTE); /* RUNNING was checked above */
     plan_promoted(s, op);
     if (op->kind == OPERATION_FAILOVER && op->drill == 0) /* a drill must not lock a real failover out */
-        svc->last_failover_ms = op->started_ms;
+        svc->last_failover_ms = s->now_ms;
     if (op->kind == OPERATION_SWITCHOVER && op->from < SITES_MAX)
         svc->views[op->from].switched_ms = s->now_ms;
     if (op->kind != OPERATION_SWITCHOVER && op->drill == 0)

@@ -4,6 +4,8 @@
 #include "base/check.h"
 #include "base/text.h"
 
+#define FENCE_AT_ONCE_MS 1000 /* within which the leader assigns the fence to a node that is heard */
+
 ENUM_WORDS(operation_kind_word, enum operation_kind, OPERATION_KIND_LIST, "no_kind");
 ENUM_WORDS(operation_state_word, enum operation_state, OPERATION_STATE_LIST, "no_state");
 ENUM_WORDS(step_word, enum step, STEP_LIST, "no_step");
@@ -242,6 +244,10 @@ int64_t operation_closed_since(const struct operation *op)
 
     if (op->kind == OPERATION_FAILOVER || op->detected_ms < op->started_ms)
         return op->renewed_ms != 0 && op->renewed_ms < op->detected_ms ? op->renewed_ms : op->detected_ms;
+    /* A fence that had to wait for its node has found a guard that had closed by itself. */
+    if (op->kind == OPERATION_PROMOTE && !op->unleased && fence != NULL &&
+        fence->assigned_ms - op->started_ms > FENCE_AT_ONCE_MS)
+        return op->renewed_ms;
     /* An earlier attempt may have closed the guard. */
     return fence != NULL && fence->state == RUN_DONE && fence->attempt == 1 ? fence->assigned_ms : op->renewed_ms;
 }

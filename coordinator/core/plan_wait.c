@@ -8,6 +8,7 @@
 #include "core/partner.h"
 #include "core/promotion.h"
 #include "core/rival.h"
+#include "core/verdict.h"
 
 /* A sever or a promotion that has failed for a backlog ends by itself, and giving it up only makes the outage longer. */
 #define WAIT_FOR_REPLAY "wait if the standby is replaying (reset any recovery_min_apply_delay); otherwise "
@@ -168,6 +169,15 @@ static void wait_for_approval(const struct state *s, const struct operation *op,
              state_site_name(s, gates_best_target(s, op->service, s->now_ms)), s->services[op->service].config.name);
 }
 
+/* If the old primary's site returns, its node fences it, and the promotion goes on without the writes that were given up for a lost site. Writes without a
+ * lease still stop one for which only `ready` was forced. */
+static bool has_given_writes_up(const struct service *svc, const struct operation *op)
+{
+    uint32_t losing = 1u << GATE_GAP | 1u << GATE_STANDBY | (service_may_write_unleased(svc) ? 0 : 1u << GATE_READY);
+
+    return (op->overrides & losing) != 0;
+}
+
 static void wait_for_proof(const struct state *s, const struct operation *op, struct plan_wait *out)
 {
     const struct service *svc = &s->services[op->service];
@@ -181,11 +191,10 @@ static void wait_for_proof(const struct state *s, const struct operation *op, st
         text_set(out->way_out, sizeof out->way_out, "wait, or coordctl abort %" PRIu64, op->id);
         return;
     }
-    /* A fence that finds writes without a lease stops no promotion once `gap` is forced, nor that of a primary on a later timeline. */
-    if (service_vetoed(svc) ||
-        (service_may_write_unleased(svc) && (op->overrides & (1u << GATE_GAP | 1u << GATE_STANDBY)) != 0))
+    if (service_vetoed(svc) || promotion_old_primary_serves(s, svc) || has_given_writes_up(svc, op))
         text_set(out->way_out, sizeof out->way_out,
-                 "to keep the old primary's writes: coordctl abort %" PRIu64 "; to lose them, ", op->id);
+                 "to keep the old primary's writes: coordctl abort %" PRIu64 "%s; to lose them, ", op->id,
+                 verdict_serves(s, svc) ? " (it answers now)" : " before it returns");
     else if (state_member_slot(s, svc->lease.holder) < 0)
         text_set(out->way_out, sizeof out->way_out,
                  "its node is no member any more: coordctl abort %" PRIu64 " keeps the old primary; else ", op->id);

@@ -8,6 +8,7 @@
 #include "core/plan.h"
 #include "core/rival.h"
 #include "core/standby.h"
+#include "core/verdict.h"
 
 bool promotion_needs_machine_off(const struct service *svc)
 {
@@ -26,6 +27,11 @@ bool promotion_has_proof(const struct service *svc)
 {
     return certificate_any(&svc->proof, &svc->lease, NULL) &&
            !(promotion_needs_machine_off(svc) && promotion_ignores_expiry(svc));
+}
+
+bool promotion_old_primary_serves(const struct state *s, const struct service *svc)
+{
+    return service_may_write_unleased(svc) && verdict_serves(s, svc);
 }
 
 bool promotion_holder_may_wake(const struct service *svc, node_id asks)

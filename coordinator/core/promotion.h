@@ -19,6 +19,8 @@ bool promotion_needs_machine_off(const struct service *svc);
 bool promotion_ignores_expiry(const struct service *svc);
 /* A certificate counts with which the service's operation can go on. */
 bool promotion_has_proof(const struct service *svc);
+/* The old primary needs no lease, and a node sees it up. A person's word that it is off is then late, or about another machine. */
+bool promotion_old_primary_serves(const struct state *s, const struct service *svc);
 /* `asks` is another node than the last holder, whose guest may only be paused. It gets no lease for another life of the server: that may be a copy, even in a
  * directory that looks the same. A partner is no help, since it may still follow the first server. */
 bool promotion_holder_may_wake(const struct service *svc, node_id asks);

@@ -30,7 +30,7 @@ static uint32_t glass_timeline(const struct state *s, const struct site_view *vi
     return 0;
 }
 
-static bool runs_as_primary(const struct state *s, const struct site_view *view)
+bool rival_runs_as_primary(const struct state *s, const struct site_view *view)
 {
     for (unsigned i = 0; i < NODES_MAX; i++)
         if (s->members[i].heard && opinion_runs_as_primary(&view->opinions[i]))
@@ -51,7 +51,7 @@ bool rival_had_later_lease(const struct service *svc, site_id site, const struct
 
 bool rival_is_orphaned(const struct state *s, const struct service *svc, site_id site)
 {
-    return s->generation_index != 0 && svc->views[site].executor == 0 && runs_as_primary(s, &svc->views[site]);
+    return s->generation_index != 0 && svc->views[site].executor == 0 && rival_runs_as_primary(s, &svc->views[site]);
 }
 
 bool rival_is_open(const struct state *s, const struct service *svc, site_id site)
@@ -157,7 +157,7 @@ void rival_follow(struct state *s, service_id service)
             view->stands_in = false;
         if (rival_is_open(s, svc, site))
             note(s, service, site, glass_timeline(s, view));
-        else if (doubted && site != svc->primary && runs_as_primary(s, view))
+        else if (doubted && site != svc->primary && rival_runs_as_primary(s, view))
             note(s, service, site, service_own_opinion(s, svc, site)->later_timeline);
         else if (serves || site == svc->primary)
             view->rival = false;

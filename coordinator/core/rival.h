@@ -31,6 +31,8 @@ site_id rival_open_stand_in(const struct state *s, const struct service *svc);
 bool rival_may_be_forgotten(const struct state *s, const struct service *svc);
 /* The opinion shows a promotion that this log does not hold, and has not taken note of. */
 bool rival_had_later_lease(const struct service *svc, site_id site, const struct opinion *o);
+/* A node that is heard finds the site's server out of recovery. Its guard may be closed. */
+bool rival_runs_as_primary(const struct state *s, const struct site_view *view);
 /* After a forced recovery, the site's server is out of recovery, and has no node that would close its guard. */
 bool rival_is_orphaned(const struct state *s, const struct service *svc, site_id site);
 /* A node that is heard says that the site's server takes writes without a lease, or it is orphaned. */

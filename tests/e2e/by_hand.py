@@ -114,3 +114,23 @@ def a_promotion_waits_for_a_persons_word_where_the_old_primary_may_be_a_paused_g
     stage.moved()
     stage.expect(stage.operations()[0]["certificate"] == "OPERATOR", "the report names the person's word as the proof")
     stage.counts(lost=0)
+
+
+@scenario(suite="on-call")
+def a_word_that_the_old_primary_is_off_is_refused_while_it_serves(stage: Stage) -> None:
+    """It ends with two primaries on purpose: nothing closes a server that returns after the word, so status must say so."""
+    lab, witness = stage.lab, stage.lab.node("site-c")
+    witness.ctl_text("pause", "app")
+    lab.node("site-a").kill()
+    lab.a.freeze()
+    lab.until(lambda: witness.ctl_text("promote", "site-b", "--force=paused", "--reason", "a test", "--confirm", "app", "--no-wait"), 30, "a promotion")
+    word = ("approve", str(witness.service()["operation"]["id"]), "--fenced", "--reason", "it was off", "--confirm", "app")
+    lab.until(lambda: witness.service()["lease"]["state"] == "expired", 30, "the end of the lease")
+    lab.a.resume()
+    lab.until(lambda: "(it answers now)" in witness.service()["way_out"], 30, "the way out says that site-a is back")
+    stage.expect("is not off" in stage.ctl_refused("site-c", *word), "the word is refused")
+    lab.a.freeze()
+    lab.until(lambda: witness.ctl_text(*word, timeout_s=60), 30, "the word, once site-a is silent again")
+    stage.moved()
+    lab.a.resume()
+    stage.await_health("critical", "there may be two primaries: site-a was said to be off")

@@ -424,6 +424,13 @@ bool core_vouch(struct core *k)
     return on_operation(k, COMMAND_OPERATOR_CERTIFICATE);
 }
 
+bool core_stop_a_and_vouch(struct core *k)
+{
+    for (node_id n = NODE_A; n <= NODE_C; n++)
+        assert_accepted(core_opinion(k, n, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    return core_vouch(k);
+}
+
 bool core_skip(struct core *k, const char *step)
 {
     struct command *c = core_command(k, COMMAND_STEP_SKIP);

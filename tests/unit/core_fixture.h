@@ -96,6 +96,7 @@ bool core_start_promotion(struct core *k, site_id to, uint32_t overrides);
 bool core_abort(struct core *k);
 bool core_approve(struct core *k);
 bool core_vouch(struct core *k);
+bool core_stop_a_and_vouch(struct core *k);
 bool core_skip(struct core *k, const char *step);
 bool core_begin(struct core *k, const char *step);
 bool core_promote(struct core *k, site_id site);

@@ -453,7 +453,9 @@ TEST_ON(a_person_may_vouch_when_waiting_proves_nothing, struct core *k)
     assert_refused(core_vouch(k), k);
     core_expect_reason(k, "may still write on a promise of node b1");
     assert_accepted(core_promises_ended(k, NODE_B), k);
-    assert_accepted(core_vouch(k), k);
+    assert_refused(core_vouch(k), k);
+    core_expect_reason(k, "the server at site-a is not off");
+    assert_accepted(core_stop_a_and_vouch(k), k);
     assert_true(certificate_counts(&core_app(k)->proof, CERT_OPERATOR, &core_app(k)->lease));
     assert_true(core_event_says(k, EVENT_ALARM, "test vouches that site-a is fenced"));
 }

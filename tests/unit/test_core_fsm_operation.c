@@ -445,7 +445,7 @@ TEST_ON(an_operation_ends_with_its_last_step, struct core *k)
     assert_int_equal(core_operation(k)->state, OPERATION_DONE);
     assert_int_equal(k->state.incident_count, 1);
     assert_int_equal(k->state.incidents[0].id, core_operation(k)->id);
-    assert_int_equal(core_app(k)->last_failover_ms, core_operation(k)->started_ms);
+    assert_int_equal(core_app(k)->last_failover_ms, core_operation(k)->promoted_ms);
 }
 
 static bool followed(struct core *k, enum followed what, operation_id operation)

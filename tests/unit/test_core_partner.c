@@ -87,9 +87,9 @@ TEST_ON(after_a_write_without_a_lease_a_promotion_does_not_count_as_lossless, st
 {
     in_sync(k, REPLICATION_DEGRADABLE);
     see_a_write_without_a_lease(k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_vouch(k) && core_assign(k, STEP_SEVER, B), k);
-    assert_accepted(core_severed(k, B, 1, k->holding.lsn + CORE_TORN_BYTES) && core_promote(k, B), k);
-    assert_false(core_operation(k)->synchronous);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_stop_a_and_vouch(k), k);
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, k->holding.lsn + CORE_TORN_BYTES), k);
+    assert_true(core_promote(k, B) && !core_operation(k)->synchronous);
 }
 
 TEST_ON(after_a_write_without_a_lease_a_strict_service_moves_only_if_a_loss_is_accepted, struct core *k)

@@ -474,3 +474,28 @@ TEST_ON(nor_does_reconnecting_keep_it_from_a_target_that_was_promoted_by_hand, s
     plan_wait(&k->state, core_operation(k), &wait);
     assert_says(wait.way_out, "to keep the old primary's writes: coordctl abort ");
 }
+
+TEST_ON(a_promotion_that_was_forced_for_a_lost_site_says_what_its_return_would_lose, struct core *k)
+{
+    struct plan_wait wait;
+
+    core_app(k)->config.accept_vm_pause = false;
+    core_lose_a(k);
+    assert_accepted(core_start_promotion(k, B, 1u << GATE_READY), k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(wait.way_out, " before it returns; to lose them, switch");
+}
+
+TEST_ON(a_fence_that_has_waited_for_its_node_does_not_date_the_outage, struct core *k)
+{
+    assert_accepted(core_start_promotion(k, B, 0) && core_pass_in_log(k, 30000), k);
+    assert_accepted(core_assign(k, STEP_FENCE, A) && core_done(k, STEP_FENCE, A), k);
+    assert_true(k->state.now_ms - operation_closed_since(core_operation(k)) >= 30000);
+}
+
+TEST_ON(a_failover_that_has_waited_has_its_whole_lockout, struct core *k)
+{
+    core_begin_failover(k);
+    assert_accepted(core_pass_in_log(k, 30000) && core_step(k, STEP_SEVER, B) && core_promote(k, B), k);
+    assert_int_equal(core_app(k)->last_failover_ms, k->state.now_ms);
+}

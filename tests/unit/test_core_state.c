@@ -283,7 +283,7 @@ TEST_ON(the_longest_reason_of_the_longest_name_is_kept_whole, struct core *k)
     assert_accepted(core_start_promotion(k, B, 0), k);
     core_expect_whole_reason(k, EVENT_OPERATION, "starts");
     assert_accepted(core_promises_ended(k, NODE_B), k);
-    assert_accepted(core_vouch(k), k);
+    assert_accepted(core_stop_a_and_vouch(k), k);
     core_expect_whole_reason(k, EVENT_ALARM, "vouches");
     assert_accepted(core_step(k, STEP_SEVER, B), k);
     assert_accepted(core_promote(k, B), k);

@@ -508,7 +508,7 @@ TEST_ON(a_write_after_the_fence_ends_it_whoever_vouches, struct core *k)
     assert_accepted(core_expire(k), k);
     assert_false(undone(k, ""));
     assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
-    assert_accepted(core_vouch(k), k);
+    assert_accepted(core_stop_a_and_vouch(k), k);
     assert_false(core_promote(k, B));
     assert_true(undone(k, "site-a may have acknowledged writes after it was fenced"));
 }
