@@ -362,20 +362,13 @@ static void judge_forgotten_move(const struct state *s, const struct service *sv
     api_way_out(out, COMPARE_SERVERS);
 }
 
-/* The last move has rested on a person's word about a server that needed no lease. Only its own node could close it, or say that it is closed. */
-static bool judge_vouched_primary(const struct state *s, const struct service *svc, struct api_judgement *out)
+static void judge_unclosed(const struct state *s, const struct service *svc, site_id site, struct api_judgement *out)
 {
-    const struct operation *op = &svc->operation;
-
-    if (!op->unleased || op->certificate != CERT_OPERATOR || op->from >= SITES_MAX || op->from == svc->primary ||
-        service_site_heard(s, svc, op->from) || !rival_runs_as_primary(s, &svc->views[op->from]))
-        return false;
     api_say(out, API_CRITICAL,
             "there may be two primaries: %s was said to be off, but its server runs, and needed no lease",
-            state_site_name(s, op->from));
+            state_site_name(s, site));
     api_way_out(out, "stop PostgreSQL at %s now, and copy its data directory away: it may have writes that %s lacks",
-                state_site_name(s, op->from), state_site_name(s, svc->primary));
-    return true;
+                state_site_name(s, site), state_site_name(s, svc->primary));
 }
 
 bool api_judge_rival(const struct state *s, const struct service *svc, struct api_judgement *out)
@@ -394,7 +387,11 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
         return true;
     }
     if (site == SITE_NONE || (serves && !open))
-        return judge_vouched_primary(s, svc, out);
+        return false;
+    if (rival_is_unclosed(s, svc, site)) {
+        judge_unclosed(s, svc, site, out);
+        return true;
+    }
     api_say(out, API_CRITICAL, "%s %s writes without a lease, but the cluster's primary is %s, which is %s%s", rival,
             open ? "takes" : "may have taken", primary, verdict_word(verdict),
             serves ? ": there may be two primaries" : "");

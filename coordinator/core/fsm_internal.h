@@ -34,7 +34,7 @@ void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kin
 /* Gives EXPIRED when the lease's end is proof and it was not given yet. */
 void fsm_certify_expiry(struct state *s, struct service *svc);
 /* Call after each entry. Notes when the operation got its proof. If that has become void, it waits for one again, and severs nothing more meanwhile. */
-void fsm_proof_follow(const struct state *s, struct service *svc);
+void fsm_proof_follow(struct state *s, struct service *svc);
 
 /* The node has started again, and would repeat its open attempts. Those of steps with `once` fail instead. */
 void fsm_steps_interrupted(struct state *s, node_id node);

@@ -304,12 +304,23 @@ void fsm_certify_expiry(struct state *s, struct service *svc)
         fsm_certify(s, svc, CERT_EXPIRED, svc->config.accept_vm_pause ? "" : phrase_of(PHRASE_UNLESS_GUEST, "").facts);
 }
 
-void fsm_proof_follow(const struct state *s, struct service *svc)
+/* The server may have come back while the operation waited for its standby. It may stop again, but then a person must look again, too. */
+static void void_outdated_word(struct state *s, struct service *svc)
+{
+    if (!certificate_counts(&svc->proof, CERT_OPERATOR, &svc->lease) ||
+        certificate_counts(&svc->proof, CERT_AGENT, &svc->lease) || !promotion_old_primary_serves(s, svc))
+        return;
+    svc->proof.kinds[CERT_OPERATOR] = (struct certificate){ 0 };
+    event_add(s, FACT_WORD_VOID, svc->operation.service, svc->lease.site, svc->operation.id, "");
+}
+
+void fsm_proof_follow(struct state *s, struct service *svc)
 {
     struct operation *op = &svc->operation;
 
     if (op->state != OPERATION_RUNNING)
         return;
+    void_outdated_word(s, svc);
     if (!promotion_has_proof(svc))
         op->certified_ms = 0;
     else if (op->certified_ms == 0)
@@ -480,6 +491,8 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     leave_behind(svc, op->from);
     op->new_epoch = s->epoch_counter;
     op->certificate = kind;
+    if (op->from < SITES_MAX && unleased && kind == CERT_OPERATOR)
+        svc->views[op->from].unclosed = true;
     for (unsigned i = 0; i < op->run_count; i++)
         mark_seen(&svc->mark, op->runs[i].position.timeline);
     mark_see_abandoned(&svc->mark, &s->abandoned);

@@ -30,7 +30,7 @@ static uint32_t glass_timeline(const struct state *s, const struct site_view *vi
     return 0;
 }
 
-bool rival_runs_as_primary(const struct state *s, const struct site_view *view)
+static bool runs_as_primary(const struct state *s, const struct site_view *view)
 {
     for (unsigned i = 0; i < NODES_MAX; i++)
         if (s->members[i].heard && opinion_runs_as_primary(&view->opinions[i]))
@@ -51,7 +51,12 @@ bool rival_had_later_lease(const struct service *svc, site_id site, const struct
 
 bool rival_is_orphaned(const struct state *s, const struct service *svc, site_id site)
 {
-    return s->generation_index != 0 && svc->views[site].executor == 0 && rival_runs_as_primary(s, &svc->views[site]);
+    return s->generation_index != 0 && svc->views[site].executor == 0 && runs_as_primary(s, &svc->views[site]);
+}
+
+bool rival_is_unclosed(const struct state *s, const struct service *svc, site_id site)
+{
+    return svc->views[site].unclosed && !service_site_heard(s, svc, site) && runs_as_primary(s, &svc->views[site]);
 }
 
 bool rival_is_open(const struct state *s, const struct service *svc, site_id site)
@@ -61,6 +66,7 @@ bool rival_is_open(const struct state *s, const struct service *svc, site_id sit
     if (site >= SITES_MAX || site == svc->primary || svc->primary == SITE_NONE)
         return false;
     return glass_timeline(s, &svc->views[site]) != 0 || rival_is_orphaned(s, svc, site) ||
+           rival_is_unclosed(s, svc, site) ||
            (service_site_heard(s, svc, site) && own->role == ROLE_PRIMARY && own->obstacle == OBSTACLE_OPEN);
 }
 
@@ -136,7 +142,7 @@ void rival_on_opinion(struct state *s, const struct command_opinion *in, const s
     if (left_recovery || now->glass_timeline != 0)
         note(s, in->service, in->site, now->glass_timeline);
     else if (own && now->role == ROLE_STANDBY && now->word == OPINION_UP)
-        view->rival = view->stands_in = false;
+        view->rival = view->stands_in = view->unclosed = false;
     if (own && now->streaming)
         forget_later_lease(view);
 }
@@ -155,9 +161,11 @@ void rival_follow(struct state *s, service_id service)
 
         if (promoted || !service_enforced(svc))
             view->stands_in = false;
+        if (site == svc->primary)
+            view->unclosed = false;
         if (rival_is_open(s, svc, site))
             note(s, service, site, glass_timeline(s, view));
-        else if (doubted && site != svc->primary && rival_runs_as_primary(s, view))
+        else if (doubted && site != svc->primary && runs_as_primary(s, view))
             note(s, service, site, service_own_opinion(s, svc, site)->later_timeline);
         else if (serves || site == svc->primary)
             view->rival = false;

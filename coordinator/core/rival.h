@@ -31,11 +31,11 @@ site_id rival_open_stand_in(const struct state *s, const struct service *svc);
 bool rival_may_be_forgotten(const struct state *s, const struct service *svc);
 /* The opinion shows a promotion that this log does not hold, and has not taken note of. */
 bool rival_had_later_lease(const struct service *svc, site_id site, const struct opinion *o);
-/* A node that is heard finds the site's server out of recovery. Its guard may be closed. */
-bool rival_runs_as_primary(const struct state *s, const struct site_view *view);
+/* A person has said that the site's server was off, and it needed no lease. It runs again, and its node, which alone could close it, is not heard. */
+bool rival_is_unclosed(const struct state *s, const struct service *svc, site_id site);
 /* After a forced recovery, the site's server is out of recovery, and has no node that would close its guard. */
 bool rival_is_orphaned(const struct state *s, const struct service *svc, site_id site);
-/* A node that is heard says that the site's server takes writes without a lease, or it is orphaned. */
+/* A node that is heard says that the site's server takes writes without a lease, or it is orphaned or unclosed. */
 bool rival_is_open(const struct state *s, const struct service *svc, site_id site);
 /* The site's server runs as a primary on a later timeline than the mark's: a person has promoted it, or a forced recovery has forgotten a move. */
 bool rival_may_be_newer(const struct state *s, const struct service *svc, site_id site);

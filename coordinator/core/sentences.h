@@ -57,6 +57,7 @@
     X(FACT_PROMISES_ENDED, "promises_ended", EVENT_LEASE, "{service}: {site} can no longer extend its lease, says node {node} (1 of 2 conditions for a failover)") \
     X(FACT_SIGHTING, "sighting", EVENT_ALARM, "{service}: node {node} wrote at {site} after its lease had ended: lease_guard does not work there. A failover needs a fence or `approve --fenced`") \
     X(FACT_VOUCHED, "vouched", EVENT_ALARM, "{service}: {who} vouches that {site} is fenced: {reason}") \
+    X(FACT_WORD_VOID, "word_void", EVENT_ALARM, "{service}: {site} was said to be off, but its server answers and needs no lease: that word counts no more") \
     X(FACT_PROMOTED, "promoted", EVENT_PROMOTE, "{service}: point of no return: {site} is primary in epoch {epoch} (certificate {certificate}, candidate at timeline {timeline} {lsn})") \
     X(FACT_VOTER_ADDED, "member_added", EVENT_NODE, "node {node} (id {id}, {address}) at {site} added with a vote by {who}") \
     X(FACT_MEMBER_ADDED, "member_added", EVENT_NODE, "node {node} (id {id}, {address}) at {site} added without a vote by {who}") \

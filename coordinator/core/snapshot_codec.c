@@ -81,7 +81,7 @@ static bool view_is_set(const struct site_view *v)
     return v->executor != 0 || v->executor_index != 0 || v->beside_server != 0 || v->verdict != VERDICT_UNKNOWN ||
            v->evidence != 0 || v->verdict_ms != 0 || v->unreceived_ms != 0 || v->aborted_ms != 0 ||
            v->switched_ms != 0 || v->rejoin_until_ms != 0 || v->behind || v->left_behind || v->rival || v->stands_in ||
-           v->forgotten_epoch != 0 || v->closed_for_good || v->unseen_version != 0 || v->led_in != 0 ||
+           v->unclosed || v->forgotten_epoch != 0 || v->closed_for_good || v->unseen_version != 0 || v->led_in != 0 ||
            view_opinions(v) != 0;
 }
 
@@ -106,6 +106,7 @@ static void visit_view(struct codec *c, struct site_view *v)
     codec_bool(c, &v->left_behind);
     codec_bool(c, &v->rival);
     codec_bool(c, &v->stands_in);
+    codec_bool(c, &v->unclosed);
     codec_u64(c, &v->forgotten_epoch);
     codec_bool(c, &v->closed_for_good);
     codec_time(c, &v->rejoin_until_ms);

@@ -26,7 +26,7 @@
      RUNBOOKS_MAX * PADDING_RUNBOOK + SITES_MAX * PADDING_SITE_CONFIG)
 #define PADDING_DRILL (2 * (2 + 3) + 6) /* both, and the schedule */
 #define PADDING_SERVICE                                                                                                \
-    (7 + 4 + 7 + 2 + (2 + NODES_MAX * PADDING_OPINION) * SITES_MAX + PADDING_DRILL + PADDING_OUTAGE + PADDING_CONFIG + \
+    (7 + 4 + 7 + 2 + (1 + NODES_MAX * PADDING_OPINION) * SITES_MAX + PADDING_DRILL + PADDING_OUTAGE + PADDING_CONFIG + \
      PADDING_LEASE + PADDING_OPERATION)
 #define PADDING_EVENT 2
 #define PADDING_STATE                                                                                                  \

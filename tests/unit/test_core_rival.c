@@ -332,3 +332,57 @@ TEST_ON(a_person_decides_when_its_site_stands_down, struct core *k)
     assert_int_equal(core_app(k)->leave_due, 0);
     assert_int_equal(core_app(k)->leave_owed, 1u << B);
 }
+
+/* --- an old primary that needed no lease, and that a person has said to be off --- */
+
+static void vouch_for_a(struct core *k)
+{
+    assert_accepted(core_renew(k, false) && core_start_promotion(k, B, 0) && core_promises_ended(k, NODE_B), k);
+    assert_accepted(core_stop_a_and_vouch(k) && core_heard(k, NODE_A, false), k);
+}
+
+static void a_is_seen(struct core *k, enum opinion_word word, enum role role)
+{
+    for (node_id n = NODE_B; n <= NODE_C; n++)
+        assert_accepted(core_opinion(k, n, A, word, role, word == OPINION_UP ? 0 : 1 << KIND_DATABASE), k);
+}
+
+TEST_ON(the_word_is_void_once_the_server_answers_again, struct core *k)
+{
+    vouch_for_a(k);
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
+    a_is_seen(k, OPINION_UP, ROLE_PRIMARY);
+    assert_true(core_event_says(k, EVENT_ALARM, "that word counts no more"));
+    a_is_seen(k, OPINION_FAILED, ROLE_UNKNOWN);
+    assert_refused(core_promote(k, B), k);
+    core_expect_reason(k, "no certificate");
+    assert_accepted(core_vouch(k) && core_promote(k, B), k);
+}
+
+TEST_ON(a_server_that_its_node_has_fenced_may_answer, struct core *k)
+{
+    vouch_for_a(k);
+    assert_accepted(core_heard(k, NODE_A, true) && core_step(k, STEP_FENCE, A), k);
+    a_is_seen(k, OPINION_UP, ROLE_PRIMARY);
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_false(core_event_says(k, EVENT_ALARM, "that word counts no more"));
+    assert_accepted(core_step(k, STEP_SEVER, B) && core_promote(k, B) && core_heard(k, NODE_A, false), k);
+    assert_false(rival_is_open(&k->state, core_app(k), A));
+}
+
+TEST_ON(a_server_that_returns_after_the_move_is_a_rival_until_it_was_a_standby, struct core *k)
+{
+    vouch_for_a(k);
+    assert_accepted(core_step(k, STEP_SEVER, B) && core_promote(k, B), k);
+    assert_int_equal(rival_besides(core_app(k), SITE_NONE), SITE_NONE);
+    *core_operation(k) = (struct operation){ .from = SITE_NONE, .to = SITE_NONE }; /* a later one replaces it */
+    a_is_seen(k, OPINION_UP, ROLE_PRIMARY);
+    assert_true(core_event_says(k, EVENT_ALARM, "site-a is not the primary"));
+    assert_int_equal(rival_open_besides(&k->state, core_app(k), SITE_NONE), A);
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_false(rival_is_open(&k->state, core_app(k), A));
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_true(rival_is_open(&k->state, core_app(k), A));
+    assert_accepted(core_heard(k, NODE_A, true) && core_ready(k, A, true) && core_heard(k, NODE_A, false), k);
+    assert_false(rival_is_open(&k->state, core_app(k), A));
+}
