@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/memory.h"
-#include "io/accept_pace.h"
+#include "io/acceptor.h"
 #include "io/address.h"
 #include "io/clock.h"
 #include "io/door.h"
@@ -15,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BACKLOG 1024       /* connections that come while the loop is busy; if it is full, a dial waits a second */
 #define TLS_HANDSHAKE 0x16 /* the first byte of a TLS handshake */
 _Static_assert(DOOR_KNOWN_MAX >= NODES_MAX, "each member has places of its own");
 
@@ -34,7 +33,7 @@ struct transport {
     char address[ADDRESS_MAX_BYTES];
     struct sockaddr_storage listen;
     uv_tcp_t listener;
-    struct accept_pace pace;
+    struct acceptor *acceptor;
     struct door door;
     struct refusals refusals;
     unsigned open; /* the listener, incoming connections and closing channels: what must end before `closed` */
@@ -243,18 +242,19 @@ static void incoming_create(struct transport *t, struct channel *channel)
         incoming_drop(in);
 }
 
-static void on_connection(uv_stream_t *listener, int uv_status)
+static void on_connection(void *ctx, int fd)
 {
-    struct transport *t = listener->data;
+    struct transport *t = ctx;
     struct error err;
     uint64_t count = 0;
-    if (uv_status != 0 && refusals_note(&t->refusals, clock_now_us(), "", uv_strerror(uv_status), &count))
-        log_event(LOG_LEVEL_ERROR, "accept_failed", "reason=%s count=%" PRIu64, uv_strerror(uv_status), count);
-    if (uv_status != 0 || t->closing || accept_put_off(&t->pace, listener, on_connection))
+    if (fd < 0) {
+        if (refusals_note(&t->refusals, clock_now_us(), "", uv_strerror(fd), &count))
+            log_event(LOG_LEVEL_ERROR, "accept_failed", "reason=%s count=%" PRIu64, uv_strerror(fd), count);
         return;
+    }
     struct channel *channel = channel_create(t->config.loop, AF_UNSPEC, &err);
-    ASSERT(channel != NULL); /* libuv would watch the listener no more, and the node would be deaf for good */
-    if (uv_accept(listener, channel_stream(channel)) == 0)
+    ASSERT(channel != NULL); /* out of memory ends this node */
+    if (channel_adopt(channel, fd))
         incoming_create(t, channel);
     else
         channel_drop(t, channel);
@@ -302,7 +302,7 @@ void transport_close(struct transport *t, void (*closed)(void *ctx), void *ctx)
     t->closing = true;
     t->closed = closed;
     t->closed_ctx = ctx;
-    accept_pace_stop(&t->pace);
+    acceptor_close(t->acceptor);
     uv_close((uv_handle_t *)&t->listener, on_listener_closed);
     while (t->door.guest_count > 0)
         incoming_drop(t->door.guests[0]->owner);
@@ -337,7 +337,7 @@ enum status transport_listen(struct transport *t, struct error *err)
     char text[ADDRESS_TEXT_MAX];
     int rv = uv_tcp_bind(&t->listener, (const struct sockaddr *)&t->listen, 0);
     if (rv == 0)
-        rv = uv_listen((uv_stream_t *)&t->listener, BACKLOG, on_connection);
+        rv = acceptor_start((uv_handle_t *)&t->listener, on_connection, t, &t->acceptor);
     if (rv != 0)
         return error_set(err, STATUS_FAILED, "cannot listen at %s: %s",
                          address_text(&t->listen, true, text, sizeof text), uv_strerror(rv));

@@ -18,7 +18,7 @@ io_part(json "json(_.*)?" coord_io_base PkgConfig::JANSSON)
 io_part(xml "xml" coord_base PkgConfig::EXPAT)
 io_part(pki "pki" coord_base PkgConfig::OPENSSL)
 io_part(tls "tls(_identity|_context|_expiry|_flood|_signed)?" coord_io_base PkgConfig::OPENSSL)
-io_part(channel "accept_pace|channel" coord_io_address coord_io_tls PkgConfig::UV)
+io_part(channel "acceptor|channel" coord_io_address coord_io_tls PkgConfig::UV)
 io_part(http_call "http_call" coord_io_base coord_io_address coord_io_tls PkgConfig::CURL)
 
 io_part(aws "aws_.*" coord_io_net coord_io_child coord_io_json coord_io_xml coord_io_http_call)

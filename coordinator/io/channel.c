@@ -66,6 +66,15 @@ struct channel *channel_create(uv_loop_t *loop, unsigned family, struct error *e
     return c;
 }
 
+bool channel_adopt(struct channel *c, int fd)
+{
+    int rv = c->socket.handle.type == UV_TCP ? uv_tcp_open(&c->socket.tcp, fd) : uv_pipe_open(&c->socket.pipe, fd);
+
+    if (rv != 0)
+        (void)close(fd);
+    return rv == 0;
+}
+
 uv_stream_t *channel_stream(struct channel *c)
 {
     return &c->socket.stream;

@@ -29,9 +29,11 @@ struct channel_events {
     void (*ended)(void *ctx, const struct error *err);
 };
 
-/* NULL: out of memory. `family`: AF_UNSPEC for a TCP socket that uv_accept will bring, AF_UNIX for a local one. */
+/* NULL: out of memory. `family`: AF_UNSPEC for a TCP socket that channel_adopt() will bring, AF_UNIX for a local one. */
 struct channel *channel_create(uv_loop_t *loop, unsigned family, struct error *err);
-/* The handle to accept on, the handle to bind and connect, and the socket options, which need an existing socket. */
+/* Takes over an accepted socket. False: it is closed. */
+bool channel_adopt(struct channel *c, int fd);
+/* The handle as a stream, the handle to bind and connect, and the socket options, which need an existing socket. */
 uv_stream_t *channel_stream(struct channel *c);
 uv_tcp_t *channel_tcp(struct channel *c);
 enum status channel_options(struct channel *c, struct error *err);

@@ -14,8 +14,6 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define BACKLOG 1024 /* what comes while the loop does something else */
-
 void http_server_maybe_closed(struct http_server *s)
 {
     void (*closed)(void *ctx) = s->closed;
@@ -34,14 +32,14 @@ void http_server_refused(struct http_server *s, const char *address, const char 
         s->options.on_refused(s->ctx, address, why);
 }
 
-static void on_connection(uv_stream_t *listener, int uv_status)
+static void on_connection(void *ctx, int fd)
 {
-    struct http_listener *l = listener->data;
+    struct http_listener *l = ctx;
 
-    if (uv_status != 0)
-        http_server_refused(l->server, "", uv_strerror(uv_status)); /* counted, since it may recur at once */
-    else if (!accept_put_off(&l->pace, listener, on_connection))
-        http_connection_accept(l);
+    if (fd < 0)
+        http_server_refused(l->server, "", uv_strerror(fd)); /* counted, since it may recur soon */
+    else
+        http_connection_accept(l, fd);
 }
 
 struct http_server *http_server_create(uv_loop_t *loop, const struct http_server_options *options, http_handler handler,
@@ -114,7 +112,7 @@ enum status http_server_listen(struct http_server *server, const char *socket_pa
     if (stat(socket_path, &info) != 0)
         return error_set(err, STATUS_FAILED, "%s: %s", socket_path, strerror(errno));
     server->local.group = info.st_gid;
-    result = uv_listen(&server->local.socket.stream, BACKLOG, on_connection);
+    result = acceptor_start(&server->local.socket.handle, on_connection, &server->local, &server->local.acceptor);
     if (result != 0)
         return error_set(err, STATUS_FAILED, "%s: cannot listen: %s", socket_path, uv_strerror(result));
     return STATUS_OK;
@@ -141,7 +139,7 @@ enum status http_server_listen_tcp(struct http_server *server, const char *addre
     l->tls = tls;
     result = uv_tcp_bind(&l->socket.tcp, (const struct sockaddr *)&where, 0);
     if (result == 0)
-        result = uv_listen(&l->socket.stream, BACKLOG, on_connection);
+        result = acceptor_start(&l->socket.handle, on_connection, l, &l->acceptor);
     if (result != 0)
         return error_set(err, STATUS_FAILED, "%s: cannot listen: %s", address, uv_strerror(result));
     return STATUS_OK;
@@ -160,8 +158,8 @@ void http_server_destroy(struct http_server *server, void (*closed)(void *ctx), 
     server->closing = true;
     server->closed = closed;
     server->closed_ctx = ctx;
-    accept_pace_stop(&server->local.pace);
-    accept_pace_stop(&server->port.pace);
+    acceptor_close(server->local.acceptor);
+    acceptor_close(server->port.acceptor);
     uv_close(&server->local.socket.handle, on_listener_closed); /* libuv removes the socket file */
     if (server->port.open)
         uv_close(&server->port.socket.handle, on_listener_closed);

@@ -156,7 +156,7 @@ static bool let_in(struct connection *c)
     return true;
 }
 
-void http_connection_accept(struct http_listener *l)
+void http_connection_accept(struct http_listener *l, int fd)
 {
     struct connection *c = memory_zeroed(sizeof *c);
     struct http_server *s = l->server;
@@ -179,7 +179,7 @@ void http_connection_accept(struct http_listener *l)
     l->connection_count++;
     llhttp_init(&c->parser, HTTP_REQUEST, &http_parser_settings);
     c->parser.data = c;
-    if (uv_accept(&l->socket.stream, channel_stream(c->channel)) != 0 || !let_in(c))
+    if (!channel_adopt(c->channel, fd) || !let_in(c))
         http_connection_close(c);
     else if (l->way == HTTP_SECURE)
         http_connection_timer(c, s->options.handshake_timeout_ms);

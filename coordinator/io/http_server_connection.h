@@ -2,7 +2,7 @@
 #ifndef COORD_IO_HTTP_SERVER_CONNECTION_H
 #define COORD_IO_HTTP_SERVER_CONNECTION_H
 
-#include "io/accept_pace.h"
+#include "io/acceptor.h"
 #include "io/channel.h"
 #include "io/door.h"
 #include "io/http_server.h"
@@ -57,11 +57,10 @@ struct connection {
 };
 
 struct http_listener {
-    struct accept_pace pace;
+    struct acceptor *acceptor; /* NULL: it does not listen */
     struct http_server *server;
     union {
         uv_handle_t handle;
-        uv_stream_t stream;
         uv_pipe_t pipe;
         uv_tcp_t tcp;
     } socket;
@@ -95,8 +94,8 @@ void http_server_refused(struct http_server *s, const char *address, const char 
 
 /* ---- http_server_accept.c ---- */
 
-/* Takes the connection that `listener` has ready. */
-void http_connection_accept(struct http_listener *listener);
+/* Takes over `fd`, which `listener` has accepted. */
+void http_connection_accept(struct http_listener *listener, int fd);
 
 /* ---- http_server_connection.c ---- */
 

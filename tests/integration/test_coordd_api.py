@@ -2,7 +2,6 @@
 databases, in a network namespace of their own. Environment: COORD_BUILD (the build directory).
 """
 import contextlib
-import ctypes
 import http.client
 import json
 import resource
@@ -19,9 +18,6 @@ import yaml
 import test_coordd_support as support  # also puts lab on the import path
 from lab import postgres
 from lab.network import COORD_PORT, SITES
-
-# From 1.45 on, libuv does not tell its caller of a failed accept.
-TELLS_OF_FAILED_ACCEPTS = ctypes.CDLL("libuv.so.1").uv_version() < 0x012D00
 
 
 class Api(support.LabTest):
@@ -81,7 +77,7 @@ class Api(support.LabTest):
         self.assertRegex(said, rf"Max open files +{min(limits[1], 65536)} ")
 
     def test_a_node_without_file_descriptors_says_so_once_and_accepts_again_when_it_has_some(self):
-        """With a limit of 0 even libuv's spare descriptor is of no use, so the connection waits and each accept fails."""
+        """The connection waits, and each accept fails."""
         node = self.nodes[0]
         node.start()  # alone it writes nothing, which would fail too
         node.await_log("event=started ")
@@ -95,8 +91,7 @@ class Api(support.LabTest):
             logged = node.log.stat().st_size
             limit(0)
             with socket.create_connection((host, int(port)), timeout=30) as link:
-                if TELLS_OF_FAILED_ACCEPTS:
-                    node.await_log(line, timeout_s=30)
+                node.await_log(line, timeout_s=30)
                 limit(1024)
                 link.sendall(b"this is no handshake")
                 node.await_log("it does not speak TLS", logged, 30)

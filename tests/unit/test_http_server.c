@@ -3,6 +3,7 @@
 #include "io/http_server_connection.h"
 #include "tests/test.h"
 
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -40,6 +41,24 @@ TEST(the_loop_gets_a_turn_between_many_connections)
     pump_until(NULL, &handled, sizeof fds / sizeof *fds);
     for (size_t i = 0; i < sizeof fds / sizeof *fds; i++)
         (void)close(fds[i]);
+}
+
+TEST(the_loop_goes_on_while_a_connection_cannot_be_accepted)
+{
+    static const char request[] = "GET /a HTTP/1.1\r\nHost: h\r\n\r\n";
+    struct rlimit files;
+    int fd;
+
+    begin((struct http_server_options){ 0 });
+    fd = dial();
+    assert_int_equal(write(fd, request, sizeof request - 1), sizeof request - 1);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &files), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, files.rlim_max }), 0);
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &files), 0);
+    assert_int_equal(server->connection_count, 0);
+    pump_until(NULL, &handled, 1);
+    (void)close(fd);
 }
 
 TEST(a_request_whose_client_has_left_is_not_carried_out)
