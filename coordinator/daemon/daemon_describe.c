@@ -185,11 +185,11 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
     const char *name = config->name;
     const struct daemon_guard *guard = asked_guard(d, service);
     site_id own = node_site(&d->node);
-    const char *secret = prober_secret_flaw(d->prober, service);
+    const char *restart = prober_restart_flaw(d->prober, service);
     char unlike[ERROR_TEXT_MAX];
 
-    if (secret != NULL)
-        text_set(out, capacity_bytes, "after a restart, %s could not probe %s: %s", daemon_name(d), name, secret);
+    if (restart != NULL)
+        text_set(out, capacity_bytes, "after a restart, %s could not probe %s: %s", daemon_name(d), name, restart);
     else if (guard != NULL && guard->remark[0] != '\0')
         text_set(out, capacity_bytes, "%s at %s: %s", name, d->config->site, guard->remark);
     else if (guard != NULL && guard->volumes_found.unarchived)

@@ -130,13 +130,13 @@ const char *prober_blind(const struct prober *p, service_id service, site_id sit
     return t != NULL ? target_blind(t) : NULL;
 }
 
-const char *prober_secret_flaw(const struct prober *p, service_id service)
+const char *prober_restart_flaw(const struct prober *p, service_id service)
 {
     const char *flaw = NULL;
 
     for (unsigned site = 0; flaw == NULL && site < SITES_MAX; site++)
         if (p->targets[service][site] != NULL)
-            flaw = target_secret_flaw(p->targets[service][site]);
+            flaw = target_restart_flaw(p->targets[service][site]);
     return flaw;
 }
 

@@ -44,7 +44,7 @@ const struct sight *prober_sight(const struct prober *p, service_id service, sit
 /* Why this node cannot probe the database at that site, and the fix. NULL: it can, or does not look there. Valid until the loop goes on. */
 const char *prober_blind(const struct prober *p, service_id service, site_id site);
 /* Why a login of this service's probes, which works now, would fail after a restart of coordd; and the fix. NULL: none would. Valid until the loop goes on. */
-const char *prober_secret_flaw(const struct prober *p, service_id service);
+const char *prober_restart_flaw(const struct prober *p, service_id service);
 /* True: the server at `site` is set up to do less than the primary. `out` then gets what would be different after a move there, and the fix. */
 bool prober_unlike_primary(const struct prober *p, service_id service, site_id site, char *out, size_t capacity_bytes);
 /* For how long the service's primary has answered but refused every canary; 0: it accepts them, or that is not known. */

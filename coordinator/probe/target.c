@@ -10,74 +10,24 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "base/text.h"
-#include "io/address.h"
 #include "io/clock.h"
 #include "io/log.h"
-#include "io/pg.h"
-#include "probe/place.h"
-#include "probe/probe_http.h"
 #include "probe/probe_postgres.h"
+#include "probe/target_parts.h"
 
-#define LOCATE_AGAIN_US (2 * INT64_C(1000000)) /* between two attempts to find the address and the login */
 #define NOTE_AGAIN_US (300 * INT64_C(1000000))
 /* A new connection costs the server a process, and the node a login. While the kept ones answer, it only shows that clients still get in. So it is made at
  * every tenth turn, and by a node with many services about ten times a second in all. */
 #define FRESH_TURNS 10
 #define FRESH_SPACING_US INT64_C(100000)
-#define SECRET_LOGINS 10 /* after so many good logins the password is compared with its secret again */
 /* A request over TLS keeps the loop busy for about 6 ms. A node with many services makes twenty a second in all. */
 #define HTTPS_SPACING_US INT64_C(50000)
-
-struct target {
-    struct target_owner owner;
-    service_id service;
-    char service_name[NAME_MAX_BYTES];
-    struct site_config place; /* what the probes were made for */
-    uint32_t interval_ms;
-    char address[ADDRESS_TEXT_MAX];
-    char conninfo[PG_CONNINFO_MAX];   /* "": there are no probes yet */
-    struct probe *probes[LOOK_COUNT]; /* NULL: this look is not made */
-    int64_t fresh_us;                 /* when the last look on a new connection began */
-    int64_t http_us;                  /* when the last look at the application began */
-    bool read_well;                   /* the last fresh read got a good answer */
-    bool in_vain;                     /* the last fresh read at this address got no connection, or told nothing */
-    bool read_nothing;                /* the last fresh read told nothing */
-    bool read_no_canary;              /* the last read on the kept connection could not use the canary table */
-    bool wrote_nothing;               /* the last canary told nothing, and not for want of a lease */
-    struct postgres_setup setup;      /* as of the last good read */
-    struct sight sight;
-    struct opinion reported;
-    char trouble[ERROR_TEXT_MAX];            /* why there are no probes, as last logged; "": none */
-    char secret_flaw[ERROR_TEXT_MAX];        /* why the next start of coordd could not log in; "": it could */
-    unsigned login_count;                    /* of good fresh reads */
-    unsigned open[LOOK_COUNT];               /* looks under way */
-    char said[LOOK_COUNT][PROBE_DETAIL_MAX]; /* of the last look that was not OK; "": the last one was */
-    int64_t noted_us[LOOK_COUNT]; /* when a look that told nothing was last logged; 0: not since one was OK */
-    int64_t refused_us;    /* since when canaries are refused by a guard that is closed; 0: the last one was not */
-    bool refused_by_guard; /* the last one */
-    epoch_t refused_epoch; /* of those canaries: a new lease gets its own time to open the guard */
-    uv_timer_t timer;
-    struct resolve *resolving;
-    int64_t located_us; /* the last attempt */
-    bool closing;
-    unsigned handles_open; /* timer, probes, the resolution */
-};
 
 /* One look under way. */
 struct looking {
     struct target *target;
     struct look_begun begun;
 };
-
-static const struct state *state_of(const struct target *t)
-{
-    return t->owner.config->state(t->owner.config->ctx);
-}
-
-static const char *site_name(const struct target *t)
-{
-    return state_site_name(state_of(t), t->sight.site);
-}
 
 bool target_is_current(const struct target *t, const struct service *svc)
 {
@@ -87,7 +37,7 @@ bool target_is_current(const struct target *t, const struct service *svc)
            record_equal(&postgres_record, place, &t->place);
 }
 
-static void handle_closed(void *ctx)
+void target_handle_closed(void *ctx)
 {
     struct target *t = ctx;
     struct target_owner owner = t->owner;
@@ -102,16 +52,7 @@ static void handle_closed(void *ctx)
 
 static void on_timer_closed(uv_handle_t *handle)
 {
-    handle_closed(handle->data);
-}
-
-static void probe_close(struct target *t, enum look look)
-{
-    struct probe *probe = t->probes[look];
-
-    t->probes[look] = NULL;
-    if (probe != NULL)
-        probe->close(probe, handle_closed, t);
+    target_handle_closed(handle->data);
 }
 
 /* --- log lines and reports --- */
@@ -162,24 +103,6 @@ static void note(struct target *t, enum look look, const struct probe_result *re
               t->service_name, site_name(t), look_word(look), t->said[look]);
 }
 
-static void trouble(struct target *t, const struct error *err)
-{
-    if (text_equal(t->trouble, err->text))
-        return;
-    text_set(t->trouble, sizeof t->trouble, "%s", err->text);
-    log_event(LOG_LEVEL_ERROR, "site_not_looked_at", "service=%s site=%s host=%s error=%s%s", t->service_name,
-              site_name(t), t->place.host, err->text,
-              t->conninfo[0] != '\0' ? "; the probes go on with the last known address and login" : "");
-}
-
-static void trouble_over(struct target *t)
-{
-    if (t->trouble[0] != '\0')
-        log_event(LOG_LEVEL_INFO, "site_looked_at", "service=%s site=%s address=%s", t->service_name, site_name(t),
-                  t->address);
-    t->trouble[0] = '\0';
-}
-
 /* --- looks --- */
 
 static void note_refusal(struct target *t, const struct probe_result *result, epoch_t epoch)
@@ -205,34 +128,6 @@ static void note_another_database(struct target *t, const struct service *svc, u
     text_set(t->said[LOOK_READ_FRESH], PROBE_DETAIL_MAX, "another database answers there: system identifier %" PRIu64,
              system);
     t->read_nothing = t->in_vain = true;
-}
-
-/* The next target for this place begins here: at a dead address it would call a healthy server failed before it tried another. */
-static void remember_address(const struct target *t)
-{
-    struct sockaddr_storage address;
-
-    if (address_parse(t->address, 0, &address))
-        resolver_worked(t->owner.config->resolver, t->place.host, t->place.port, &address);
-}
-
-/* The probes keep a password for as long as it works. So a mistake in its file would show only at the next start, or when the server fails. */
-static void compare_secret(struct target *t)
-{
-    char conninfo[PG_CONNINFO_MAX];
-    struct error err = ERROR_NONE;
-
-    if (++t->login_count % SECRET_LOGINS != 0 && t->secret_flaw[0] == '\0')
-        return;
-    t->secret_flaw[0] = '\0';
-    if (place_login(t->owner.config, &t->place, t->address, conninfo, &err) != STATUS_OK)
-        text_set(t->secret_flaw, sizeof t->secret_flaw, "%s", err.text);
-    else if (!text_equal(conninfo, t->conninfo))
-        text_set(t->secret_flaw, sizeof t->secret_flaw,
-                 "secret %s has changed, but the server still takes the old password; change the role's password, or "
-                 "correct the secret",
-                 t->place.password);
-    explicit_bzero(conninfo, sizeof conninfo);
 }
 
 static void look(struct target *t, enum look look, const struct state *s);
@@ -270,10 +165,8 @@ static void on_look(void *ctx, const struct probe_result *result)
         return;
     }
     if (begun.look == LOOK_READ_FRESH) {
-        if (ok && !t->read_well)
-            remember_address(t);
         if (ok)
-            compare_secret(t);
+            target_note_good_login(t, &result->view);
         t->read_well = ok;
         t->read_nothing = result->outcome == PROBE_NEUTRAL;
         t->in_vain = t->read_nothing || (!ok && !result->view.reached);
@@ -310,110 +203,6 @@ static void look(struct target *t, enum look look, const struct state *s)
     probe->begin(probe, svc->config.timing.probe_timeout_ms, epoch, on_look, looking);
 }
 
-/* --- where to look, and with which login --- */
-
-/* The addresses of a name come in changing order: the address in use is kept while it is among them. If looks there are in vain, the next one gets its
- * turn, as with the server's clients. That ends the looks under way, so it waits until the opinion no longer needs them. */
-static void choose_address(const struct target *t, const struct resolve_result *result, char *out)
-{
-    bool moves_on = t->in_vain && (t->reported.word == OPINION_FAILED || t->reported.word == OPINION_UNKNOWN);
-    size_t chosen = 0;
-
-    for (size_t i = 0; i < result->address_count; i++) {
-        (void)address_text(&result->addresses[i], false, out, ADDRESS_TEXT_MAX);
-        if (text_equal(out, t->address))
-            chosen = moves_on ? (i + 1) % result->address_count : i;
-    }
-    (void)address_text(&result->addresses[chosen], false, out, ADDRESS_TEXT_MAX);
-}
-
-static struct probe *probe_create(const struct target *t, enum look look)
-{
-    const struct prober_config *config = t->owner.config;
-    struct probe_postgres_config postgres = { .conninfo = t->conninfo, .node = config->self, .pace = t->owner.pace };
-
-    if (config->probe_create != NULL)
-        return config->probe_create(look, t->address, t->conninfo);
-    if (look == LOOK_TCP) /* a fresh read tells whether the path is good */
-        return NULL;
-    if (look == LOOK_HTTP)
-        return t->place.health_url[0] != '\0' ? probe_http_create(config->http, t->place.health_url) : NULL;
-    postgres.look = look == LOOK_CANARY ? POSTGRES_CANARY : look == LOOK_READ_FRESH ? POSTGRES_FRESH : POSTGRES_READ;
-    if (look == LOOK_READ_PERSISTENT && t->sight.site != state_of(t)->services[t->service].primary)
-        postgres.met = &t->sight.met; /* a lease may wait for the first read (node/node_lease.c) */
-    return probe_postgres_create(config->loop, &postgres);
-}
-
-static void probe_replace(struct target *t, enum look look)
-{
-    probe_close(t, look);
-    t->probes[look] = probe_create(t, look);
-    if (t->probes[look] != NULL)
-        t->handles_open++;
-}
-
-/* False: the login cannot be built, and that was logged. */
-static bool locate(struct target *t, const struct resolve_result *result)
-{
-    char address[ADDRESS_TEXT_MAX];
-    char conninfo[PG_CONNINFO_MAX];
-    struct error err = ERROR_NONE;
-
-    choose_address(t, result, address);
-    if (place_login(t->owner.config, &t->place, address, conninfo, &err) != STATUS_OK) {
-        explicit_bzero(conninfo, sizeof conninfo);
-        trouble(t, &err);
-        return false; /* the timer's turn tries again */
-    }
-    if (!text_equal(conninfo, t->conninfo)) {
-        /* The addresses of a host that is down take turns for as long as it is. */
-        if (t->conninfo[0] != '\0')
-            log_event(t->in_vain && result->address_count > 1 ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "site_located_anew",
-                      "service=%s site=%s address=%s was=%s", t->service_name, site_name(t), address, t->address);
-        (void)text_copy(t->address, sizeof t->address, address);
-        (void)text_copy(t->conninfo, sizeof t->conninfo, conninfo);
-        t->in_vain = false;
-        for (enum look look = 0; look < LOOK_COUNT; look++)
-            probe_replace(t, look);
-    }
-    explicit_bzero(conninfo, sizeof conninfo);
-    return true;
-}
-
-/* The trouble stands while the name does not resolve, also when its last addresses are known. */
-static void locate_by_book(struct target *t, const struct error *err)
-{
-    struct resolve_result last;
-
-    if (!resolver_recall(t->owner.config->resolver, t->place.host, t->place.port, &last) || locate(t, &last))
-        trouble(t, err);
-}
-
-static void on_resolved(void *ctx, const struct resolve_result *result, const struct error *err)
-{
-    struct target *t = ctx;
-
-    t->resolving = NULL;
-    if (!t->closing && err != NULL)
-        locate_by_book(t, err);
-    else if (!t->closing && locate(t, result))
-        trouble_over(t);
-    handle_closed(t);
-}
-
-static void locate_begin(struct target *t)
-{
-    int64_t now_us = clock_now_us();
-    bool settled = t->conninfo[0] != '\0' && t->read_well && t->trouble[0] == '\0';
-
-    if (t->resolving != NULL || settled || now_us - t->located_us < LOCATE_AGAIN_US)
-        return;
-    t->located_us = now_us;
-    t->handles_open++;
-    t->resolving = resolve_remembered_begin(t->owner.config->resolver, t->place.host, t->place.port, SIGHT_RESOLVE_MS,
-                                            on_resolved, t);
-}
-
 static bool fresh_due(const struct target *t, const struct service *svc)
 {
     const struct damper *looks = t->sight.observer.looks;
@@ -448,7 +237,7 @@ static void on_turn(uv_timer_t *timer)
 
     if (!target_is_current(t, svc))
         return; /* prober_on_state() is about to close it */
-    locate_begin(t);
+    target_locate(t);
     if (fresh_due(t, svc))
         look(t, LOOK_READ_FRESH, s);
     look(t, LOOK_READ_PERSISTENT, s);
@@ -495,10 +284,7 @@ void target_close(struct target *t)
 {
     ASSERT(!t->closing);
     t->closing = true;
-    if (t->resolving != NULL)
-        resolve_cancel(t->resolving);
-    for (enum look look = 0; look < LOOK_COUNT; look++)
-        probe_close(t, look);
+    target_probes_close(t);
     uv_close((uv_handle_t *)&t->timer, on_timer_closed);
 }
 
@@ -509,7 +295,7 @@ static void follow_health_url(struct target *t, const char *url)
         return;
     text_set(t->place.health_url, sizeof t->place.health_url, "%s", url);
     if (t->conninfo[0] != '\0')
-        probe_replace(t, LOOK_HTTP);
+        target_probe_replace(t, LOOK_HTTP);
     observer_forget(&t->sight.observer, LOOK_HTTP);
     t->said[LOOK_HTTP][0] = '\0';
     t->http_us = 0;
@@ -556,9 +342,11 @@ const char *target_blind(const struct target *t)
     return t->wrote_nothing ? t->said[LOOK_CANARY] : NULL;
 }
 
-const char *target_secret_flaw(const struct target *t)
+const char *target_restart_flaw(const struct target *t)
 {
-    return t->read_well && t->secret_flaw[0] != '\0' ? t->secret_flaw : NULL;
+    const char *flaw = t->secret_flaw[0] != '\0' ? t->secret_flaw : t->name_flaw;
+
+    return t->read_well && flaw[0] != '\0' ? flaw : NULL;
 }
 
 const struct postgres_setup *target_setup(const struct target *t)

@@ -3,7 +3,7 @@
  *
  * If the name has never resolved or the secret cannot be read, no look is made and nothing is learned about the site: one log line says why, and the
  * target tries again. While new connections get no good answer, name and secret are read again too, since a server may have moved or a password may have
- * changed. */
+ * changed. While they get one, both are only compared now and then, and another address is taken only if the same server answers there. */
 #ifndef COORD_PROBE_TARGET_H
 #define COORD_PROBE_TARGET_H
 
@@ -35,7 +35,7 @@ void target_primary_changed(struct target *t);
 const struct sight *target_sight(const struct target *t);
 /* Why the probes cannot test the database, and the fix; NULL: they can. */
 const char *target_blind(const struct target *t);
-const char *target_secret_flaw(const struct target *t); /* prober_secret_flaw() */
+const char *target_restart_flaw(const struct target *t); /* prober_restart_flaw() */
 /* As it was last read; zeros before that. */
 const struct postgres_setup *target_setup(const struct target *t);
 /* For how long the server has answered but refused every canary; 0: it accepts them, or none was tried. */

@@ -2,5 +2,6 @@ coord_test(test_secret unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_secret.c LINK
 if(TARGET coord_probe)
   coord_test(test_prober unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_prober.c ${CMAKE_CURRENT_LIST_DIR}/prober_fixture.c LINKS coord_probe)
   coord_test(test_prober_lag unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_prober_lag.c ${CMAKE_CURRENT_LIST_DIR}/prober_fixture.c LINKS coord_probe)
+  coord_test(test_prober_names unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_prober_names.c ${CMAKE_CURRENT_LIST_DIR}/prober_fixture.c LINKS coord_probe)
   coord_test(test_prober_pace unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_prober_pace.c ${CMAKE_CURRENT_LIST_DIR}/prober_fixture.c LINKS coord_probe)
 endif()

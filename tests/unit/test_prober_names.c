@@ -1,0 +1,105 @@
+/* A database's name changes while its server answers. */
+#include "prober_fixture.h"
+
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+AROUND_EACH_TEST(open_world, close_world);
+
+#define MOVED 6 /* probe_of() gives 192.0.2.7 for it */
+
+static struct postgres_view there; /* what answers at the new address */
+
+static void name_leads_to(const char *line)
+{
+    FILE *hosts = fopen("/etc/hosts", "w");
+
+    assert_non_null(hosts);
+    assert_true(fputs(line, hosts) >= 0 && fclose(hosts) == 0);
+}
+
+static void begin_with_a_name(void)
+{
+    static bool mounted;
+    char hosts[] = "/tmp/test-prober-XXXXXX";
+
+    if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
+        skip(); /* it needs an /etc/hosts of its own, and so root */
+    assert_int_equal(close(mkstemp(hosts)), 0);
+    assert_true(!mounted || umount("/etc/hosts") == 0); /* an earlier test's */
+    mounted = true;
+    assert_int_equal(mount(hosts, "/etc/hosts", NULL, MS_BIND, NULL) | unlink(hosts), 0);
+    name_leads_to("192.0.2.1 db.test\n");
+    service_add();
+    w->state.services[0].config.site_count = 1;
+    text_set(site(0)->host, sizeof site(0)->host, "db.test");
+    apply_config();
+}
+
+/* Each look at either address gets a good answer. */
+static bool serves(void)
+{
+    const struct postgres_view here = { .current_lsn = 5000, .instance = 1 };
+
+    for (unsigned i = 0; i < w->fake_count; i++)
+        answer(&w->fakes[i], PROBE_OK, text_equal(w->fakes[i].address, "192.0.2.1") ? &here : &there);
+    return probe_of(0, LOOK_CANARY) != NULL && opinion_of(0).word == OPINION_UP;
+}
+
+static bool has_moved(void)
+{
+    return !serves() && probe_of(MOVED, LOOK_CANARY) != NULL;
+}
+
+static bool warns(void)
+{
+    return serves() && (prober_restart_flaw(w->prober, 0) != NULL || prober_blind(w->prober, 0, 0) != NULL);
+}
+
+static bool is_quiet(void)
+{
+    return !warns();
+}
+
+TEST(the_probes_follow_a_name_that_has_moved_with_its_server)
+{
+    begin_with_a_name();
+    run_until(serves, "a primary");
+    there = (struct postgres_view){ .current_lsn = 5000, .instance = 1 };
+    name_leads_to("192.0.2.7 db.test\n");
+    run_until(has_moved, "probes at the new address");
+    assert_null(prober_restart_flaw(w->prober, 0));
+}
+
+TEST(a_name_that_leads_to_another_server_is_told_and_one_bad_look_does_not_follow_it)
+{
+    begin_with_a_name();
+    run_until(serves, "a primary");
+    there = (struct postgres_view){ .current_lsn = 5000, .instance = 2 };
+    name_leads_to("192.0.2.7 db.test\n");
+    run_until(warns, "a warning");
+    assert_says(prober_restart_flaw(w->prober, 0), "db.test now leads to 192.0.2.7, but");
+    while (probe_of(0, LOOK_READ_FRESH)->open == 0)
+        (void)uv_run(&w->loop, UV_RUN_ONCE);
+    answer(probe_of(0, LOOK_READ_FRESH), PROBE_FAILED, NULL);
+    (void)usleep(2100000); /* then the next lookup is due */
+    for (int turn = 0; turn < 20; turn++)
+        (void)uv_run(&w->loop, UV_RUN_ONCE);
+    assert_non_null(probe_of(0, LOOK_CANARY));
+    name_leads_to("192.0.2.1 db.test\n");
+    run_until(is_quiet, "the end of the warning");
+    assert_true(serves());
+}
+
+TEST(a_name_that_is_deleted_is_told)
+{
+    begin_with_a_name();
+    run_until(serves, "a primary");
+    name_leads_to("");
+    run_until(warns, "a warning");
+    name_leads_to("192.0.2.1 db.test\n");
+    run_until(is_quiet, "the end of the warning");
+}
