@@ -7,6 +7,7 @@
 
 #include "base/libraries.h"
 #include "base/memory.h"
+#include "base/text.h"
 #include "io/clock.h"
 
 struct preload {
@@ -16,7 +17,7 @@ struct preload {
     char program[PATH_MAX];
     char data_dir[PATH_MAX];
     char config_file[PATH_MAX]; /* "config_file=..."; "": in data_dir */
-    char beside[PATH_MAX];      /* "config_file=..." in the last start's -D, for a second try; "": none is left */
+    char started_in[PATH_MAX];  /* the last start's -D */
     char libraries[PATH_MAX];   /* "shared_preload_libraries=..." of the last start's command line; "": it had none */
     int64_t t0_us;
     uint32_t timeout_ms;
@@ -29,21 +30,12 @@ bool preload_list_has_guard(const char *list)
     return libraries_include(list, "lease_guard", NULL, 0);
 }
 
-static void ask(struct preload *p);
-
 static void on_child(void *ctx, const struct child_result *result, const struct error *err)
 {
     struct preload *p = ctx;
     struct error failure = ERROR_NONE;
     bool preloaded = false;
 
-    if (err == NULL && p->beside[0] != '\0' && strstr(result->errors, "/postgresql.conf") != NULL &&
-        result->exit_code == 2) {
-        memcpy(p->config_file, p->beside, sizeof p->config_file);
-        p->beside[0] = '\0';
-        ask(p);
-        return;
-    }
     if (err != NULL)
         failure = *err;
     else if (result->exit_code != 0)
@@ -91,6 +83,32 @@ static void take_libraries(struct preload *p, const char *options)
             (void)snprintf(p->libraries, sizeof p->libraries, "%.*s", word_bytes(at), at);
 }
 
+static void on_looked(void *ctx, const struct child_result *result, const struct error *err)
+{
+    struct preload *p = ctx;
+
+    if (err != NULL) {
+        on_child(ctx, result, err);
+        return;
+    }
+    if (result->exit_code == 0)
+        text_set(p->config_file, sizeof p->config_file, "config_file=%s/postgresql.conf", p->started_in);
+    ask(p);
+}
+
+/* -D may name a directory of settings, which then count even if initdb's file is still in data_dir. Or it names the place of a server that was copied here. */
+static void look_for_settings(struct preload *p)
+{
+    char there[PATH_MAX], version[PATH_MAX], here[PATH_MAX];
+    const char *argv[] = { "test", "-e", there, "-a", "(", "!", "-e", version, "-o", "!", "-e", here, ")", NULL };
+    struct child_request request = { .argv = argv, .t0_us = p->t0_us, .deadline_ms = p->timeout_ms };
+
+    text_set(there, sizeof there, "%s/postgresql.conf", p->started_in);
+    text_set(version, sizeof version, "%s/PG_VERSION", p->started_in);
+    text_set(here, sizeof here, "%s/postgresql.conf", p->data_dir);
+    p->child = child_begin(p->loop, &p->config, &request, on_looked, p);
+}
+
 /* Debian's servers have their settings below /etc. The last start wrote its command line into data_dir, each word in quotes. */
 static void on_options(void *ctx, const struct child_result *result, const struct error *err)
 {
@@ -105,12 +123,13 @@ static void on_options(void *ctx, const struct child_result *result, const struc
         found = strstr(result->output, "config-file=");
     if (found != NULL)
         (void)snprintf(p->config_file, sizeof p->config_file, "%.*s", (int)strcspn(found, "\""), found);
-    else if ((found = strstr(result->output, "\"-D\" \"/")) !=
-             NULL) /* settings there may name another data_directory */
-        (void)snprintf(p->beside, sizeof p->beside, "config_file=%.*s/postgresql.conf", (int)strcspn(found + 6, "\""),
-                       found + 6);
+    else if ((found = strstr(result->output, "\"-D\" \"/")) != NULL)
+        (void)snprintf(p->started_in, sizeof p->started_in, "%.*s", (int)strcspn(found + 6, "\""), found + 6);
     take_libraries(p, result->output);
-    ask(p);
+    if (p->started_in[0] != '\0' && !text_equal(p->started_in, p->data_dir))
+        look_for_settings(p);
+    else
+        ask(p);
 }
 
 struct preload *preload_begin(uv_loop_t *loop, const struct child_config *child, const char *bin_dir,

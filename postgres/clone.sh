@@ -100,7 +100,7 @@ prepare() {
         fail "conninfo leads to another server than the one in data_dir: correct it under local:, and restart coordd"
     [ "$(at_standby 'SELECT pg_is_in_recovery()')" = t ] || fail "the server here is no standby: a drill does not copy a primary"
     [ "$(at_standby "SELECT count(*) FROM pg_tablespace")" = 2 ] || fail "the database has tablespaces, which cannot be copied beside their originals"
-    link=$(find "$data/base" "$data/global" -type l -print -quit 2>/dev/null) || true # files come and go
+    link=$(find "$data/base" "$data/global" -name 'pgsql_tmp*' -prune -o -type l -print -quit 2>/dev/null) || true # files come and go
     [ -z "$link" ] || fail "$link is a link, which pg_basebackup would leave out"
     library=$(preloaded lease_guard)
     [ -n "$library" ] || fail "the standby does not load lease_guard, without which a copy could be taken for it"

@@ -2,6 +2,7 @@
 # Makes an old primary a standby of the new one: `coord-rejoin DATA_DIR BIN_DIR PRIMARY LOCAL SLOTS START...`. PRIMARY and LOCAL are libpq connection strings, START is the
 # program that starts the server. coordd runs it beside the server, as PostgreSQL's account, and only when the log says that another site leads. A person may run it too.
 # Without START it only tries its logins at PRIMARY, which may still be a standby, checks its own settings, and changes nothing. Exit code 75: that server does not answer.
+# Exit code 76: the trial has passed, but this server's files lie so that it can follow only after a clean shutdown.
 # SLOTS is a list with commas: this site's replication slot, then the slots of the other sites.
 #
 #   stop the server without a checkpoint (which would remove WAL) -> save and list its own writes beside DATA_DIR -> pg_rewind, or a new copy -> start and stream
@@ -25,6 +26,7 @@ start=("${@:6}")
 begun=$data.rejoining lost=$data.lost
 written=$begun/data copy=$begun/copy own_files=$begun/settings
 settings=() # for `postgres`
+config_file='' # if it is not the one in DATA_DIR
 parted=     # set when a standby is treated as an old primary
 shared_place='' # a directory in which each of the two servers has a tablespace of its own
 seal_time=946684800 # fencing/lease_guard/seal.h
@@ -41,9 +43,10 @@ at_primary() { ask -d "$primary dbname=postgres" -c "$1"; }
 by_replication() { ask -F ' ' -d "$primary replication=true" -c "$1"; }
 cause() { sed -n '1h; /connection to .* failed: /h; $ { g; s/.*connection to server.*\(port [0-9]*\|"\) failed: *//; p }' <<<"$1"; } # of the last address that was tried
 control() { "$bin/pg_controldata" -D "$1" | sed -n "s/^$2: *//p"; }
+free_kilobytes() { df -Pk "$(dirname "$data")" | awk 'NR == 2 { print $4 }'; }
 room() { # KILOBYTES [PURPOSE]
     local has
-    has=$(df -Pk "$(dirname "$data")" | awk 'NR == 2 { print $4 }')
+    has=$(free_kilobytes)
     [ "$has" -gt "$1" ] || fail "there is no room beside $data${2:+ $2}: it needs $1 kB, and has $has kB"
 }
 sync_tree() { find "$1" \( -type f -o -type d \) -exec sync {} +; }
@@ -165,19 +168,34 @@ ask_primary() {
 # Prints where the new primary's history leaves that timeline. Nothing: it does not pass through it, or the server does not answer.
 end_of_timeline() { by_replication "TIMELINE_HISTORY $timeline" 2>/dev/null | sed '1s/^[^ ]* //' | awk -v line="$1" '$1 == line { print $2 }' || true; }
 
-# Until the new primary has a checkpoint on its own timeline, pg_rewind of PostgreSQL 15 finds nothing to do, and the old server keeps rows that no other has.
-# coord orders a checkpoint after each promotion.
-may_rewrite() {
-    local path checkpointed
-    for path in "$data" "$data"/*; do # a volume for pg_wal goes along and comes back, unless a new copy is needed
-        [ "$path" = "$data/pg_wal" ] || ! mountpoint -q --nofollow "$path" || fail "$path is a mount point and cannot be moved aside: this server is made a standby by hand"
-    done
+# Fails if the directory cannot be moved aside, or if a rewind would delete what is not this server's.
+check_layout() {
+    local path real own by_hand='after a failover this server is made a standby by hand'
+    real=$(realpath "$data")
+    ! mountpoint -q --nofollow "$data" || fail "$data is a mount point and cannot be moved aside: $by_hand"
+    while IFS= read -r path; do # a volume for pg_wal goes along and comes back, unless a new copy is needed
+        printf -v path %b "$path"
+        [[ $path != "$real"/* || $path = "$real/pg_wal" ]] || fail "$path is a mount point and cannot be moved aside: $by_hand"
+    done < <(findmnt -rno TARGET)
     for path in "$data" "$data/pg_wal" "$data"/pg_tblspc/*; do
         [ -L "$path" ] || continue
         [[ $(readlink "$path") = /* ]] || fail "$path is a relative link and cannot be moved aside: make the link absolute"
         # It would be taken for this server's own files, and be put back as it was before the rewind.
-        [[ $(realpath "$path") != "$(realpath "$data")"/* ]] || fail "$path leads into the data directory: move what it points to out of there, and correct the link"
+        [[ $(realpath "$path") != "$real"/* ]] || fail "$path leads into the data directory: move what it points to out of there, and correct the link"
     done
+    # Servers of different major versions may share the directory of a tablespace.
+    own=PG_$(<"$data/PG_VERSION")_$(control "$data" 'Catalog version number')
+    path=$(find -H "$data"/pg_tblspc/[0-9]* -mindepth 1 -maxdepth 1 ! -name "$own" ! -name lost+found -print -quit 2>/dev/null) || true
+    [ -z "$path" ] || fail "a rewind would delete $(realpath "${path%/*}")/${path##*/}: move it out of the tablespace's directory"
+    path=$(find "$data/base" "$data/global" -maxdepth 1 -name 'pgsql_tmp*' -prune -o -type l -print -quit 2>/dev/null) || true
+    [ -z "$path" ] || fail "$path is a link, which neither pg_rewind nor pg_basebackup follows: $by_hand"
+}
+
+# Until the new primary has a checkpoint on its own timeline, pg_rewind of PostgreSQL 15 finds nothing to do, and the old server keeps rows that no other has.
+# coord orders a checkpoint after each promotion.
+may_rewrite() {
+    local checkpointed
+    check_layout
     try_tablespaces
     SECONDS=0
     while checkpointed=$(at_primary 'SELECT timeline_id FROM pg_control_checkpoint()') && [[ $checkpointed != "$timeline" && $SECONDS -lt 600 ]]; do
@@ -302,7 +320,7 @@ own_records() { # OPTION...
     for part in "${parts[@]}"; do
         read -r line begin end <<<"$part"
         if [ "$end" != - ]; then
-            waldump -t "$line" -s "$begin" -e "$end" "$@"
+            waldump -t "$line" -s "$begin" -e "$end" "$@" || return
         else
             waldump -t "$line" -s "$begin" "$@" 2>"$save/end" || true # pg_waldump reports the end of the WAL as an error
         fi
@@ -527,6 +545,8 @@ save_tail() {
     own_records -r Transaction -r XLOG | committed "$save/last" >"$save/transactions"
     end=$(cat "$save/last") # empty when no record could be read
     [ "$(number "${end:-0/0}")" = "$(number "$last")" ] || fail "what only it has cannot be read to its end: $(tail -1 "$save/end")"
+    # From here on the end is known, so each error of pg_waldump counts. Without a transaction there may be no record before that end.
+    [ ! -s "$save/transactions" ] || parts=("${parts[@]/%-/$last}")
     read -r line begin _ <<<"${parts[0]}"
     { earlier_records "$line" "$begin" || : >"$save/doubt"; own_records -r Heap -r Heap2; } | changes "$save/transactions" >"$save/changes"
     [ ! -e "$save/doubt" ] || doubt=" (rows that they wrote before $begin may be missing: that WAL is gone)"
@@ -571,14 +591,23 @@ keep_own_files() {
     sync "$begun"
 }
 
+# From the last start's command line, by the same rules as fencing/preload.c. Its -D may name a directory that holds only settings.
 find_settings() {
-    local file
-    ! file=$(grep -o 'config[-_]file=[^"]*' "$data/postmaster.opts" 2>/dev/null) || settings=(-c "$file")
-    [[ ${#settings[@]} -gt 0 || -e $data/postgresql.conf ]] || ! file=$(grep -o '"-D" "/[^"]*' "$data/postmaster.opts" 2>/dev/null) || settings=(-c "config_file=${file#*\" \"}/postgresql.conf")
+    local options libraries named='config[-_]file=([^"]*)' directory='"-D" "(/[^"]*)'
+    options=$(cat "$data/postmaster.opts" 2>/dev/null) || true
+    if [[ $options =~ $named ]]; then
+        config_file=${BASH_REMATCH[1]}
+    elif [[ $options =~ $directory && -e ${BASH_REMATCH[1]}/postgresql.conf && (! -e ${BASH_REMATCH[1]}/PG_VERSION || ! -e $data/postgresql.conf) ]]; then
+        config_file=${BASH_REMATCH[1]}/postgresql.conf
+    fi
+    [ -z "$config_file" ] || settings+=(-c "config_file=$config_file")
+    [[ $options =~ .*(shared[-_]preload[-_]libraries=.*)\" ]] || return 0
+    libraries=${BASH_REMATCH[1]}
+    settings+=(-c "${libraries%%'" "'*}")
 }
 
 # Prints the value at the next start. Nothing: there is none, or the files are in a place that only the start program knows.
-setting() { [[ ${#settings[@]} -eq 0 && ! -e $data/postgresql.conf ]] || "$bin/postgres" -C "$1" -D "$data" "${settings[@]}" "${@:2}"; }
+setting() { [[ -z $config_file && ! -e $data/postgresql.conf ]] || "$bin/postgres" -C "$1" -D "$data" "${settings[@]}" "${@:2}"; }
 
 # A primary ignores the target of a restore of long ago. A standby would stop there, promote itself, and put a false timeline into the archive.
 # A line that only overrides a target in another file stays.
@@ -691,15 +720,16 @@ move_aside() {
 }
 
 # The rewound server replays from where the last common checkpoint began. pg_rewind removes that WAL unless the new primary still has it, so links keep it.
-# They cannot be made when pg_wal is on another file system; has_wal judges the result.
+# If pg_wal is on another file system, the newest segments are copied, into at most half of the free room. has_wal judges the result.
 rewind_keeping_wal() {
-    local file fork size
+    local file fork size copies
     fork=$(fork_segment "$written") size=$(control "$written" 'Bytes per WAL segment')
     rm -rf "$begun/wal"
     mkdir "$begun/wal"
-    for file in "$written/pg_wal/"????????????????????????; do
-        [[ ! ${file: -16} < $fork ]] || ln "$file" "$begun/wal/" 2>/dev/null || break
-    done
+    copies=$(($(free_kilobytes) * 512 / size))
+    while IFS= read -rd '' file; do
+        [[ ! ${file: -16} < $fork ]] || ln "$file" "$begun/wal/" 2>/dev/null || { ((copies-- > 0)) && cp -p "$file" "$begun/wal/"; } || break
+    done < <(printf '%s\0' "$written/pg_wal/"???????????????????????? | sort -rz)
     cp -r "$written/pg_wal/archive_status" "$begun/wal/.status"
     for file in "$own_files"/{*,.[!.]*}; do # pg_rewind would break off at a link or a read-only file, and follow_primary puts these back
         file=$written/${file##*/}
@@ -707,7 +737,7 @@ rewind_keeping_wal() {
     done
     rewind "$written" >/dev/null
     for file in "$begun/wal/"*; do # pg_rewind empties a file before it fetches it, and the new primary may have removed it by then
-        [[ ! -e $file || -e $written/pg_wal/${file##*/} || $(stat -c %s "$file") != "$size" ]] || mv "$file" "$written/pg_wal/"
+        [[ ! -e $file || -e $written/pg_wal/${file##*/} || $(stat -c %s "$file") != "$size" ]] || { mv "$file" "$written/pg_wal/"; sync "$written/pg_wal/${file##*/}"; }
         # Else it would be archived again after a failback, and a command that refuses to overwrite would fail on it for ever.
         [[ ! -e $begun/wal/.status/${file##*/}.done || ! -e $written/pg_wal/${file##*/} || -e $written/pg_wal/archive_status/${file##*/}.ready ]] ||
             touch "$written/pg_wal/archive_status/${file##*/}.done"
@@ -742,8 +772,11 @@ copy_anew() { # from DIRECTORY, which stays until the copy streams
     echo "waits up to an hour for the copy of another server in ${data%/*}" >"$begun/progress"
     flock -w 3600 8 || fail "another server in ${data%/*} has been copying for an hour, and this one waits its turn: see the progress file of each *.rejoining there"
     room "$(du -sk "$1" | cut -f1)"
-    "$bin/pg_basebackup" -D "$copy" -c fast -S "$slot" -d "$primary" --progress >"$begun/progress" 2>&1 ||
+    PGOPTIONS='-c client_min_messages=warning' "$bin/pg_basebackup" -D "$copy" -c fast -S "$slot" -d "$primary" --progress >"$begun/progress" 2>&1 ||
         fail "$(grep -m1 error: "$begun/progress" || tail -1 "$begun/progress")"
+    # pg_basebackup leaves a link out with only a warning, in the server's language, and such a copy starts and streams.
+    ! elsewhere=$(grep -Eom1 '\./(base|global)/[[:alnum:]_./]+' "$begun/progress") ||
+        fail "the copy lacks $elsewhere, which is a link at the new primary: copy that server by hand, with what its links point to"
     follow_primary "$copy"
     [ "$1" = "$written" ] || move_aside
     mv -T "$copy" "$data"
@@ -863,7 +896,7 @@ is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.s
 
 check_version
 [[ ! -e $data/postgresql.auto.conf || -w $data/postgresql.auto.conf ]] || fail "it could not be pointed at a primary: let $(id -un) write $data/postgresql.auto.conf"
-[ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; check_limits; check_delay; check_hba; exit; }
+[ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; check_limits; check_delay; check_hba; (check_layout) || exit 76; exit; }
 forget_needless_address
 ask_primary
 mkdir -p "$begun"
@@ -934,8 +967,9 @@ elif [ -d "$data" ]; then
         fi
     else
         why=$(tail -1 <<<"$plan")
-        # A new copy would not cure a missing privilege or a network failure. The server's own words may be in any language.
+        # A new copy would not cure a missing privilege, a network failure or a shortage of this host. The server's own words may be in any language.
         ! grep -qi 'permission denied\|could not fetch\|while fetching\|connection to server\|on source server' <<<"$plan" || fail "pg_rewind: $why"
+        ! shortage=$(grep -im1 'too many open files\|out of memory\|cannot allocate\|temporarily unavailable' <<<"$plan") || fail "$shortage"
         copy_anew "$data"
     fi
 else

@@ -25,6 +25,7 @@
 #define TRIAL_AGAIN_US (60 * INT64_C(1000000))  /* after one that did not pass, and after a move */
 #define TRIAL_SECOND_US (10 * INT64_C(1000000)) /* one refusal may be a busy moment, so only the second is told */
 #define EXIT_NO_ANSWER 75
+#define EXIT_NO_REWIND 76
 
 _Static_assert(CHILD_ARGS_MAX > WORDS_OF_OURS + ALLOWED_WORDS_MAX, "the program that starts the server fits");
 
@@ -38,6 +39,7 @@ struct rejoiner {
     unsigned trial_site;   /* an index into the service's sites */
     site_id trial_at;      /* that site */
     uint32_t answering;    /* as last given to rejoiner_try() */
+    bool needs_rewind;     /* after a failover, the service takes no writes before it */
     site_id trial_primary; /* while it began; SITE_NONE: there was no trial yet */
     int64_t trial_due_us;
     bool refused; /* the last trial */
@@ -201,14 +203,20 @@ void rejoiner_cancel(struct rejoiner *r)
 
 /* --- would the logins work? A password that was changed must be found before a move, after which a sync service takes no writes without them. --- */
 
+bool rejoiner_follows_a_switchover(const struct child_result *trial)
+{
+    return trial->exit_code == 0 || trial->exit_code == EXIT_NO_REWIND;
+}
+
 static void on_tried(void *ctx, const struct child_result *result, const struct error *err)
 {
     struct rejoiner *r = ctx;
     bool silent = err != NULL ? err->status == STATUS_TIMED_OUT : result->exit_code == EXIT_NO_ANSWER;
+    bool passed = err == NULL && (r->needs_rewind ? result->exit_code == 0 : rejoiner_follows_a_switchover(result));
     /* A server that is away is told by status anyway. But the probes may take another way to it, or another login. */
     bool refused = silent        ? (r->answering >> r->trial_at & 1) != 0
                    : err != NULL ? err->status != STATUS_CANCELED
-                                 : result->exit_code != 0;
+                                 : !passed;
     char reason[ERROR_TEXT_MAX];
 
     r->trial = NULL;
@@ -227,7 +235,7 @@ static void on_tried(void *ctx, const struct child_result *result, const struct 
         r->trial_due_us += TRIAL_SECOND_US;
     } else {
         r->trial_site++;
-        r->trial_due_us += err == NULL && result->exit_code == 0 ? TRIAL_PERIOD_US : TRIAL_AGAIN_US;
+        r->trial_due_us += passed ? TRIAL_PERIOD_US : TRIAL_AGAIN_US;
     }
     r->refused = refused;
 }
@@ -264,6 +272,7 @@ void rejoiner_try(struct rejoiner *r, const struct service_config *service, site
     int64_t now_us = clock_now_us();
 
     r->answering = answering;
+    r->needs_rewind = service_config_needs_rejoin(service);
     if (r->trial != NULL || r->child != NULL)
         return;
     if (r->trial_primary != primary && r->trial_primary != SITE_NONE) {

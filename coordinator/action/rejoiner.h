@@ -43,9 +43,11 @@ void rejoiner_try(struct rejoiner *r, const struct service_config *service, site
                   site_id primary, uint32_t answering);
 /* Why the last such try failed, at which host; "": it did not. */
 const char *rejoiner_flaw(const struct rejoiner *r);
-/* One such try, now, whose result goes to `done` alone: exit code 0 has passed. NULL: the node's file does not let the server follow that site. */
+/* One such try, now, whose result goes to `done` alone. NULL: the node's file does not let the server follow that site. */
 struct child *rejoiner_trial_begin(const struct rejoiner *r, const struct site_config *site, const char *slot,
                                    child_cb done, void *ctx);
+/* By this result of a try, the server can follow after a clean shutdown. It may be one that cannot be rewound. */
+bool rejoiner_follows_a_switchover(const struct child_result *trial);
 /* Why coord-rejoin has ended with another code than 0. */
 void rejoiner_reason(const struct child_result *result, char *out, size_t capacity_bytes);
 /* Ends a running coord-rejoin; `rejoined` still fires. */

@@ -83,7 +83,7 @@ static void on_tried(void *ctx, const struct child_result *result, const struct 
     char reason[ERROR_TEXT_MAX];
 
     p->trial = NULL;
-    if (err == NULL && result->exit_code == 0 && !a->cancelled) { /* it may have passed just before a cancel */
+    if (err == NULL && rejoiner_follows_a_switchover(result) && !a->cancelled) { /* also just before a cancel */
         begin_checkpoints(a);
         return;
     }

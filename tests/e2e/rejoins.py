@@ -279,3 +279,15 @@ def a_new_host_that_rejoin_does_not_list_is_told(stage: Stage) -> None:
     edit(lab.services_file, f"host: {lab.b.address}", "host: 127.0.0.1")
     lab.node("site-c").ctl_text("apply", "-f", str(lab.services_file), "--force=address")
     lab.until(lambda: "could not follow 127.0.0.1: add that host" in lab.node("site-a").ctl_text("status"), 30, "a warning")
+
+
+@scenario(restarts=True, rejoins=True, suite="on-call")
+def a_synchronous_primary_that_cannot_be_rewound_is_told_and_still_switches_over(stage: Stage) -> None:
+    lab = stage.lab
+    lab.replicate("sync")
+    (lab.server("site-a").data_dir / "base" / "99999").symlink_to("/nowhere")
+    lab.node("site-a").kill()  # a start makes the trial anew
+    lab.node("site-a").start()
+    lab.until(lambda: "is a link, which neither pg_rewind nor" in lab.node("site-a").ctl_text("status"), 60, "a warning")
+    lab.node("site-b").ctl_text("switchover", "site-b", timeout_s=60)
+    await_whole(stage)

@@ -23,7 +23,8 @@ add_test(NAME rejoin_histories COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_LIST_
 add_test(NAME rejoin_standbys COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_LIST_DIR}/test_rejoin_standbys.py -v)
 add_test(NAME rejoin_files COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_LIST_DIR}/test_rejoin_files.py -v)
 add_test(NAME rejoin_tablespaces COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_LIST_DIR}/test_rejoin_tablespaces.py -v)
-set_tests_properties(rejoin rejoin_saved rejoin_histories rejoin_standbys rejoin_files rejoin_tablespaces PROPERTIES LABELS integration TIMEOUT 600
+add_test(NAME rejoin_layouts COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_LIST_DIR}/test_rejoin_layouts.py -v)
+set_tests_properties(rejoin rejoin_saved rejoin_histories rejoin_standbys rejoin_files rejoin_layouts rejoin_tablespaces PROPERTIES LABELS integration TIMEOUT 600
                      ENVIRONMENT "LEASE_GUARD_SO=$<TARGET_FILE:lease_guard>;PG_BINDIR=${COORD_PG_BINDIR};COORD_REJOIN=${CMAKE_SOURCE_DIR}/postgres/rejoin.sh")
 
 # coord-clone, likewise.

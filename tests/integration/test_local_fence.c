@@ -199,6 +199,10 @@ TEST(the_guard_is_found_in_settings_that_stand_elsewhere)
     assert_true(preloads_after("\"-c\" \"config_file=%s/zürich/postgresql.conf\"")); /* Debian's */
     assert_true(preloads_after("\"--config-file=%s/zürich/postgresql.conf\""));
     assert_true(preloads_after("\"-D\" \"%s/zürich\""));
+    shell("cd %s && touch postgresql.conf", guarded.data_dir); /* initdb's was left there */
+    assert_true(preloads_after("\"-D\" \"%s/zürich\""));
+    shell("cd %s && cp PG_VERSION ../zürich", guarded.data_dir); /* another server's */
+    assert_false(preloads_after("\"-D\" \"%s/zürich\""));
     shell("cd %s && mv ../zürich/postgresql.conf . && mv ../kept.opts postmaster.opts", guarded.data_dir);
 }
 

@@ -143,6 +143,18 @@ class FilesTest(Pair):
         self.new.reload()
         self.assertRegex(self.rejoin(pg_rewind=f'[ "$({BIN}/psql -XAt "${{3#*=}}" -c "SHOW idle_session_timeout")" = 0 ] && exec {BIN}/pg_rewind "$@"').stdout, "rewound; it streams")
 
+    def test_a_shortage_while_the_lost_rows_are_listed_does_not_read_as_the_end_of_the_wal(self):
+        self.part()
+        done = self.rejoin(pg_waldump=f'[[ $* != *Heap2* ]] || {{ echo too many open files >&2; exit 1; }}; exec {BIN}/pg_waldump "$@"')
+        self.assertNotEqual(done.returncode, 0, done.stdout)
+        self.assertIn("rewound; it streams", self.rejoin().stdout)
+        self.assert_saved()
+
+    def test_a_shortage_is_no_reason_for_a_new_copy(self):
+        self.part()
+        done = self.rejoin(pg_rewind="echo 'could not open file: Too many open files in system'; echo 'could not read WAL record'; exit 1")
+        self.assertEqual((done.returncode, done.stdout), (1, "could not open file: Too many open files in system\n"))
+
     def test_a_new_copy_says_why_it_was_needed(self):
         run_as_account("mkdir", f"{self.old.data}/notes")
         run_as_account("touch", f"{self.new.data}/notes")

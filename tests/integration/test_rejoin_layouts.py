@@ -1,0 +1,106 @@
+"""coord-rejoin with files and settings in other places than initdb has put them."""
+import os
+import shutil
+import types
+import unittest
+
+from test_lease_guard_support import BIN, run, run_as_account
+from test_rejoin import Pair
+
+NO_REWIND = 76  # the trial's exit code
+
+
+class LayoutsTest(Pair):
+    def link_a_database(self, server):
+        folder = f"{server.data}/base/{server.sql('SELECT oid FROM pg_database WHERE datname = current_database()')[0][0]}"
+        run_as_account("mv", folder, f"{server.directory}/big")
+        run_as_account("ln", "-s", f"{server.directory}/big", folder)
+
+    def assert_refused(self, reason, *around):
+        """The trial tells it, and the rejoin leaves the server as it is."""
+        nobody = types.SimpleNamespace(dsn=lambda: "host=/nowhere")  # from another namespace the local server would look like a stranger
+        trial = run_as_account(*around, *self.command(local=nobody)[:6], check=False)
+        self.assertEqual((trial.returncode, reason in trial.stdout), (NO_REWIND, True), trial.stdout)
+        self.part()
+        self.assertIn(reason, run_as_account(*around, *self.command(), check=False).stdout)
+        self.old.start()
+        self.assertEqual(self.old.sql("SELECT count(*) FROM orders WHERE id > 2000"), [(2,)])
+
+    def test_a_copy_that_lacks_a_linked_database_replaces_nothing(self):
+        self.part()
+        self.link_a_database(self.new)
+        self.new.sql("ALTER ROLE postgres SET client_min_messages = error")
+        self.assertRegex(self.rejoin(pg_rewind="echo it cannot; exit 1").stdout, r"the copy lacks \./base/\d+, which is a link")
+        self.old.start()
+        self.assertEqual(self.old.sql("SELECT count(*) FROM orders"), [(1002,)])
+
+    def test_a_linked_database_is_told_beforehand(self):
+        self.link_a_database(self.old)
+        self.assert_refused("is a link, which neither pg_rewind nor pg_basebackup follows")
+
+    def test_a_link_for_temporary_files_does_no_harm(self):
+        for server in (self.old, self.new):
+            run_as_account("bash", "-c", 'cd "$0" && mkdir ../fast && ln -s "$PWD/../fast" base/pgsql_tmp', server.data)
+        self.assertEqual(self.trial(), "")
+        self.part()
+        self.assertIn("it streams", self.rejoin().stdout)
+        self.assert_whole()
+
+    def test_what_shares_the_directory_of_a_tablespace_is_not_deleted(self):
+        place = f"{self.old.directory}/space"
+        self.old.configure({"wal_keep_size": "'1GB'"})  # the start that looks at its rows makes a checkpoint
+        run_as_account("mkdir", "-p", f"{place}/PG_14_202107181")
+        self.new.stop()
+        self.old.sql(f"CREATE TABLESPACE space LOCATION '{place}'")
+        shutil.rmtree(self.new.data)
+        run("pg_basebackup", "-D", self.new.data, "-d", self.old.dsn(), "-R", "-c", "fast", "--no-sync", "-T", f"{place}={self.new.directory}/space")
+        self.new.configure({"unix_socket_directories": f"'{self.new.directory}'"})
+        self.new.start()
+        self.assert_refused(f"a rewind would delete {place}/PG_14_202107181")
+        os.rename(f"{place}/PG_14_202107181", f"{place}.14")
+        self.assertIn("rewound; it streams", self.rejoin().stdout)
+
+    def test_a_share_that_is_mounted_deep_in_the_directory_is_not_emptied(self):
+        share = f"{self.old.data}/backups/night share"
+        run_as_account("mkdir", "-p", share)
+        self.assert_refused(f"{share} is a mount point", "unshare", "-rm", "bash", "-c", 'mount --bind "$0" "$0" && exec unshare --map-user="$1" "${@:2}"', share,
+                            str(os.stat(share).st_uid))
+
+    def test_wal_that_cannot_be_linked_is_copied(self):
+        """As from another volume. The last common checkpoint lies segments before the fork, and the new primary has removed them."""
+        self.old.sql("CHECKPOINT")
+        for _ in range(3):
+            self.old.sql("UPDATE orders SET word = word WHERE id = 1; SELECT pg_switch_wal()")
+        self.part()
+        for _ in range(2):
+            self.new.sql("CHECKPOINT")
+        shims = f"{self.old.directory}/shims"
+        run_as_account("bash", "-c", 'mkdir "$0" && printf "%s\\n" "#!/bin/bash" "$1" >"$0/ln" && chmod +x "$0/ln"', shims, '[[ $1 = -s* ]] && exec /bin/ln "$@"')
+        self.assertIn("rewound; it streams", self.rejoin(environment={"PATH": f"{shims}:{os.environ['PATH']}"}).stdout)
+        self.assert_whole()
+
+    def assert_rewound_after_a_start_with(self, *words):
+        start = [f"{BIN}/pg_ctl", *words, "-l", self.old.log_path, "-w", "start"]
+        run_as_account(*start)
+        self.old.running = True
+        self.old.must_open()
+        self.part()
+        done = run_as_account(*self.command()[:6], *start, check=False)
+        self.old.running = done.returncode == 0
+        self.assertIn("rewound; it streams", done.stdout)
+        self.assert_saved()
+
+    def test_settings_in_another_directory_count_before_those_that_initdb_has_left(self):
+        self.old.stop()
+        self.old.configure({"data_directory": f"'{self.old.data}'"})
+        run_as_account("bash", "-c", 'cd "$0" && mkdir ../etc && mv postgresql.conf pg_hba.conf pg_ident.conf ../etc && touch postgresql.conf', self.old.data)
+        self.assert_rewound_after_a_start_with("-D", f"{self.old.directory}/etc")
+
+    def test_the_guard_may_be_named_on_the_command_line(self):
+        self.old.stop()
+        self.old.configure({"shared_preload_libraries": "''"})
+        self.assert_rewound_after_a_start_with("-D", self.old.data, "-o", f"-c shared_preload_libraries=none -c shared_preload_libraries={self.old.library} -F")
+
+
+if __name__ == "__main__":
+    unittest.main()
