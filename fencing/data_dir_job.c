@@ -101,7 +101,7 @@ struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_o
         return job;
     }
     /* PostgreSQL runs under the same account, and often in the same unit, so its clients can use up the limit. */
-    error_set(&job->err, STATUS_FAILED, "no thread to look at %s: %s; raise TasksMax= or LimitNPROC= of coordd",
+    error_set(&job->err, STATUS_FULL, "no thread to look at %s: %s; raise TasksMax= or LimitNPROC= of coordd",
               TEXT_SHORT(path, 200), uv_strerror(failed));
     finish(job);
     return job;

@@ -11,7 +11,7 @@ struct data_dir_job;
 
 typedef void (*data_dir_job_cb)(void *ctx, const struct data_dir_state *state, const struct error *err);
 
-/* Copies what it is given. Valid until `done` returns or until it is abandoned. Never NULL. */
+/* Copies what it is given. Valid until `done` returns or until it is abandoned. Never NULL. Ends with STATUS_FULL if it gets no thread. */
 struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_order *order, const char *path,
                                         data_dir_job_cb done, void *ctx);
 

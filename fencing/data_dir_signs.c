@@ -36,15 +36,27 @@ bool data_dir_control(const char *directory, struct control *control)
 {
     char path[PATH_MAX];
     ssize_t got;
-    int fd;
+    int fd, reason;
 
     (void)snprintf(path, sizeof path, "%s/global/pg_control", directory);
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return false;
     got = read(fd, control, sizeof *control);
+    reason = got < 0 ? errno : 0;
     (void)close(fd);
+    errno = reason;
     return got == (ssize_t)sizeof *control;
+}
+
+/* Like has_sign(). A copy that is being made has no control file, or a short one. */
+static bool has_control(const char *directory, struct control *control, struct data_dir_state *state)
+{
+    bool has = data_dir_control(directory, control);
+
+    if (!has && errno != 0 && errno != ENOENT)
+        state->signs_errno = errno;
+    return has;
 }
 
 /* A missing postmaster.pid does not prove a normal stop. A server whose recovery fails removes the file, and so does Debian's unit for systemd after a kill.
@@ -79,7 +91,7 @@ static bool restores(const char *directory, struct data_dir_state *state)
 
     return has_sign(directory, "recovery.signal", &file, state) &&
            (has_sign(directory, "backup_label", &file, state) ||
-            (data_dir_control(directory, &control) &&
+            (has_control(directory, &control, state) &&
              (control.state == CONTROL_IN_ARCHIVE_RECOVERY || control.state == CONTROL_STANDBY_SHUT_DOWN)));
 }
 
@@ -118,7 +130,7 @@ void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state 
     booted = has_file(directory, "global/pg_control", &file) && file.st_mtime < wall.tv_sec - up.tv_sec;
     state->signs.broke_off = !is_copy(directory) && (has_lock || booted || lacks_shutdown(directory));
     state->signs.standby = has_sign(directory, SEAL_FILE, &file, state) && file.st_mtime != SEAL_TIME;
-    if (state->signs.standby && data_dir_control(directory, &control) && control.state == CONTROL_IN_PRODUCTION)
+    if (state->signs.standby && has_control(directory, &control, state) && control.state == CONTROL_IN_PRODUCTION)
         state->signs.broke_off = false; /* no standby has written that: a primary is being copied here */
     state->signs.restores = !state->signs.standby && restores(directory, state);
     state->signs.glass_broken = has_sign(directory, "lease_guard.break_glass", &file, state);

@@ -22,7 +22,8 @@ enum {
     CONTROL_IN_PRODUCTION = 6
 };
 
-bool data_dir_control(const char *directory, struct control *control); /* false: it cannot be read */
+bool data_dir_control(const char *directory,
+                      struct control *control); /* false: see errno, which is 0 for a short file */
 /* As directory_locked_by_another() of fencing/lease_guard/directory_lock.h. */
 int data_dir_locked(const char *directory);
 /* Sets `standby`, `restores`, `broke_off`, `glass_broken`, `glass_timeline` and `signs_errno`. `has_lock`: postmaster.pid is there. */

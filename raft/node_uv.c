@@ -480,7 +480,8 @@ enum status node_uv_start(struct node_uv *n, struct error *err)
         return error_wrap(err, "node %" PRIu64, n->storage.identity.id);
     if (rnode_start(n->rnode, err) != STATUS_OK)
         return error_wrap(err,
-                          "node %" PRIu64 ", directory %s (if it is damaged: move it away, remove this node from the "
+                          "node %" PRIu64
+                          ", directory %s (if every start fails so: move it away, remove this node from the "
                           "cluster and add it under a new id)",
                           n->storage.identity.id, TEXT_SHORT(n->storage.raft_dir, 200));
     messages_start(n->raft_messages);

@@ -65,7 +65,7 @@ struct api_judgement api_judge_identity(const struct aws_look *look)
             none   ? "this host has no keys for Amazon's services, so it cannot change Route 53 records"
             : over ? "this host's keys for Amazon's services have ended, and may be refused"
                    : "this host's keys for Amazon's services cannot be renewed",
-            look->error);
+            look->error[0] != '\0' ? look->error : "their source gives no newer ones, or this host's clock is fast");
     api_way_out(&out, "fix the cause named here; coordd tries again within 2 minutes (docs/route53.md, The keys)");
     return out;
 }

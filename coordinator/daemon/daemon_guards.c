@@ -137,7 +137,7 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
     guard->looking = NULL;
     guard->looks_for = NULL;
     if (err != NULL) {
-        guard_answered(a, &elsewhere, err);
+        guard_answered(a, err->status == STATUS_FULL ? NULL : &elsewhere, err); /* no thread: nothing is known */
         return;
     }
     guard->own = a->guard.instance;

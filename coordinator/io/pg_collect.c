@@ -46,10 +46,23 @@ static bool lacks_memory(const char *line)
             strstr(line, "No buffer space") != NULL);
 }
 
+/* libpq has a line for each address that it has tried. A host without IPv6 says this of one address, and the others then tell about the server. */
+static bool lacks_a_port(const char *message)
+{
+    static const char reason[] = " failed: Cannot assign requested address";
+    const char *at = strstr(message, " failed: ");
+    bool any = at != NULL;
+
+    while (at != NULL && strncmp(at, reason, sizeof reason - 1) == 0)
+        at = strstr(at + 1, " failed: ");
+    return any && at == NULL;
+}
+
 /* libpq has no codes of its own. Its words are English, since this program sets no locale. */
 void pg_connect_judge(const char *message, char sqlstate[6], struct error *err)
 {
     const char *reason = strstr(message, " failed: ");
+    bool no_port = lacks_a_port(message);
     char line[300];
 
     find_sqlstate(sqlstate, message);
@@ -59,7 +72,10 @@ void pg_connect_judge(const char *message, char sqlstate[6], struct error *err)
     if (sqlstate[0] != '\0')
         (void)error_set(err, STATUS_REFUSED, "%s", line);
     else if (strstr(line, "Too many open files") != NULL) /* the server's own lack comes with an SQLSTATE */
-        (void)error_set(err, STATUS_FAILED, "%s; raise LimitNOFILE= of coordd", line);
+        (void)error_set(err, STATUS_FAILED, "%s; raise %s", line,
+                        strstr(line, " in system") != NULL ? "sysctl fs.file-max" : "LimitNOFILE= of coordd");
+    else if (no_port)
+        (void)error_set(err, STATUS_FAILED, "coordd's own host has no free port, or no address for it: %s", line);
     else if (lacks_memory(line))
         (void)error_set(err, STATUS_FAILED, "coordd's own host is short of memory: %s", line);
     else if (strstr(line, "does not support SSL") != NULL)

@@ -2,7 +2,9 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import re
+import signal
 import threading
 import time
 
@@ -169,6 +171,15 @@ def a_scheduler_of_timescaledb_that_would_stay_dead_is_told(stage: Stage) -> Non
     lab.until(lambda: "Set timescaledb.bgw_scheduler_restart_time = 10s, and restart PostgreSQL" in lab.node("site-c").ctl_text("status"), 60, "a warning")
     lab.server("site-a").execute("ALTER ROLE coord_local SET timescaledb.bgw_scheduler_restart_time = '10s'")
     lab.until(lambda: "TimescaleDB" not in lab.node("site-c").ctl_text("status"), 60, "the end of the warning")
+
+
+@scenario(suite="on-call")
+def a_primary_whose_coordinator_can_start_no_thread_is_replaced_after_a_crash(stage: Stage) -> None:
+    """Its node cannot check the server's new life, and so cannot open it."""
+    lab = stage.lab
+    lab.processes.run(["prlimit", f"--pid={lab.node('site-a').child.pid}", "--nproc=1:"], user=USER)
+    os.kill(lab.server("site-a").execute("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")[0][0], signal.SIGKILL)
+    stage.moved(timeout_s=90)
 
 
 @scenario(suite="on-call")

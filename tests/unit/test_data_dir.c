@@ -1,4 +1,5 @@
 /* What stands in postmaster.pid, where no server is. (What is found out about a real one: tests/integration/test_local_fence.) */
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -95,6 +96,18 @@ static void look(struct data_dir_state *found)
     (void)data_dir_do(folder, &inspect, found, &err); /* which processes may be looked at depends on the machine */
 }
 
+static int signs_errno_without_files(void)
+{
+    struct data_dir_state found = { 0 };
+    struct rlimit files;
+
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &files), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, files.rlim_max }), 0);
+    data_dir_signs(folder, false, &found);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &files), 0);
+    return found.signs_errno;
+}
+
 static time_t clock_ahead_s;
 
 int __real_clock_gettime(clockid_t clock, struct timespec *now);
@@ -166,8 +179,9 @@ TEST(what_lies_there_tells_how_the_last_server_ended)
     write_state(control, 6);
     touch("recovery.signal"); /* left from long ago */
     look(&found);
-    assert_false(found.signs.restores);
-    touch("backup_label"); /* a copy that somebody has just made */
+    assert_true(!found.signs.restores && found.signs_errno == 0);
+    assert_int_equal(signs_errno_without_files(), EMFILE); /* the control file may have told of a restore */
+    touch("backup_label");                                 /* a copy that somebody has just made */
     look(&found);
     assert_true(!found.signs.broke_off && found.signs.restores);
     untouch("recovery.signal");
