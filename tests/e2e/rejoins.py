@@ -285,7 +285,9 @@ def a_new_host_that_rejoin_does_not_list_is_told(stage: Stage) -> None:
 def a_synchronous_primary_that_cannot_be_rewound_is_told_and_still_switches_over(stage: Stage) -> None:
     lab = stage.lab
     lab.replicate("sync")
-    (lab.server("site-a").data_dir / "base" / "99999").symlink_to("/nowhere")
+    folder, volume = lab.server("site-a").data_dir / "base" / "1", lab.make_directory("volume") / "1"
+    folder.rename(volume)
+    folder.symlink_to(volume)
     lab.node("site-a").kill()  # a start makes the trial anew
     lab.node("site-a").start()
     lab.until(lambda: "is a link, which neither pg_rewind nor" in lab.node("site-a").ctl_text("status"), 60, "a warning")
