@@ -8,16 +8,6 @@
 
 #define TURNS_MAX 2000
 
-static int accepted_fd = -1;
-
-/* Linked in place of uv_accept: the connection is a pair of sockets. */
-int __wrap_uv_accept(uv_stream_t *listener, uv_stream_t *client);
-int __wrap_uv_accept(uv_stream_t *listener, uv_stream_t *client)
-{
-    (void)listener;
-    return uv_pipe_open((uv_pipe_t *)client, accepted_fd);
-}
-
 void fuzz_peer_open(struct fuzz_peer *p, uv_loop_t *loop, struct http_server *server)
 {
     int pair[2];
@@ -27,8 +17,7 @@ void fuzz_peer_open(struct fuzz_peer *p, uv_loop_t *loop, struct http_server *se
     ASSERT(p->answer != NULL);
     ASSERT(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) == 0);
     p->fd = pair[0];
-    accepted_fd = pair[1];
-    http_connection_accept(&server->local);
+    http_connection_accept(&server->local, pair[1]);
 }
 
 /* Takes what the server wrote; true when there was something. */
