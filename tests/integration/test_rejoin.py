@@ -370,12 +370,19 @@ class RejoinTest(Pair):
         self.assertTrue(back and back <= set(os.listdir(status)), f"{back} must still count as archived")
         self.assert_whole()
 
-    def test_it_is_copied_when_no_link_can_keep_that_wal(self):
+    def assert_with_wal_on_another_volume(self, how, free_kilobytes):
         self.part_after_a_slow_checkpoint()
-        run_as_account("bash", "-c", 'echo "$1" >"$0" && chmod +x "$0"', f"{self.old.directory}/ln", '#!/bin/bash\n[[ $1 = -s* ]] && exec /usr/bin/ln "$@"')
-        done = self.rejoin(environment={"PATH": f"{self.old.directory}:{os.environ['PATH']}"})
-        self.assertRegex(done.stdout, "(?m)^copied; it streams on timeline 2")
+        df = f'[ -d {self.old.data}.rejoining/wal ] && printf "\\n- - - {free_kilobytes}" || /usr/bin/df "$@"'
+        for name, text in (("ln", '[[ $1 = -s* ]] && exec /usr/bin/ln "$@"'), ("df", df)):
+            run_as_account("bash", "-c", 'echo "$1" >"$0" && chmod +x "$0"', f"{self.old.directory}/{name}", f"#!/bin/bash\n{text}")
+        self.assertRegex(self.rejoin(environment={"PATH": f"{self.old.directory}:{os.environ['PATH']}"}).stdout, f"(?m)^{how}; it streams on timeline 2")
         self.assert_whole()
+
+    def test_copies_keep_that_wal_when_no_link_can(self):
+        self.assert_with_wal_on_another_volume("rewound", free_kilobytes=10**6)
+
+    def test_the_server_is_copied_when_there_is_no_room_for_that_wal(self):
+        self.assert_with_wal_on_another_volume("copied", free_kilobytes=0)
 
     def test_the_target_of_a_restore_of_long_ago(self):
         """A primary ignores it. A standby would stop there, promote itself, and put its timeline into the archive."""

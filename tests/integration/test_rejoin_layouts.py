@@ -66,19 +66,6 @@ class LayoutsTest(Pair):
         self.assert_refused(f"{share} is a mount point", "unshare", "-rm", "bash", "-c", 'mount --bind "$0" "$0" && exec unshare --map-user="$1" "${@:2}"', share,
                             str(os.stat(share).st_uid))
 
-    def test_wal_that_cannot_be_linked_is_copied(self):
-        """As from another volume. The last common checkpoint lies segments before the fork, and the new primary has removed them."""
-        self.old.sql("CHECKPOINT")
-        for _ in range(3):
-            self.old.sql("UPDATE orders SET word = word WHERE id = 1; SELECT pg_switch_wal()")
-        self.part()
-        for _ in range(2):
-            self.new.sql("CHECKPOINT")
-        shims = f"{self.old.directory}/shims"
-        run_as_account("bash", "-c", 'mkdir "$0" && printf "%s\\n" "#!/bin/bash" "$1" >"$0/ln" && chmod +x "$0/ln"', shims, '[[ $1 = -s* ]] && exec /bin/ln "$@"')
-        self.assertIn("rewound; it streams", self.rejoin(environment={"PATH": f"{shims}:{os.environ['PATH']}"}).stdout)
-        self.assert_whole()
-
     def assert_rewound_after_a_start_with(self, *words):
         start = [f"{BIN}/pg_ctl", *words, "-l", self.old.log_path, "-w", "start"]
         run_as_account(*start)
