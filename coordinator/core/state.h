@@ -52,9 +52,8 @@ struct site_view {
     enum verdict verdict;
     uint8_t evidence; /* the verdict's evidence, a bit per evidence_kind */
     bool behind;      /* the primary has written, or may have, for longer than the policy's lag since unreceived_ms */
-    bool rival, stands_in; /* core/rival.h */
-    bool
-        unclosed; /* the service has left on a person's word while the server needed no lease, and it is no standby yet */
+    bool rival, stands_in;   /* core/rival.h */
+    bool unclosed;           /* left on a person's word while its server needed no lease, and no standby yet */
     bool left_behind;        /* since the last move, its executor has not reported that it follows the new primary */
     bool closed_for_good;    /* verdict_closed_for_good, as of the last entry */
     directory_id led_in;     /* where the server ran that last held the lease here; 0: none has */

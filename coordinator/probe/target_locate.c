@@ -10,8 +10,8 @@
 #include "probe/place.h"
 #include "probe/probe_http.h"
 
-#define COMPARE_LOGINS                                                                                                 \
-    10 /* after so many good logins, the password and the address are compared with secret and name */
+/* After so many good logins, the password and the address are compared with secret and name. */
+#define COMPARE_LOGINS 10
 
 static void probe_close(struct target *t, struct probe **place)
 {
@@ -91,8 +91,8 @@ static void choose_address(const struct target *t, const struct resolve_result *
             chosen = moves_on ? (i + 1) % result->address_count : i;
     }
     (void)address_text(&result->addresses[chosen], false, out, ADDRESS_TEXT_MAX);
-    if (t->name_flaw[0] != '\0' &&
-        !moves_on) /* the name was wrong a moment ago, and one bad look does not make it right */
+    /* The name was wrong a moment ago, and one bad look does not make it right. */
+    if (t->name_flaw[0] != '\0' && !moves_on)
         text_set(out, ADDRESS_TEXT_MAX, "%s", t->address);
 }
 
@@ -198,8 +198,8 @@ static void compare_name(struct target *t, const struct resolve_result *result)
     probe_close(t, &t->trial);
     t->trial_address = result->addresses[t->trial_count++ % result->address_count];
     (void)address_text(&t->trial_address, false, address, sizeof address);
-    if (place_login(t->owner.config, &t->place, address, conninfo, &err) ==
-        STATUS_OK) { /* else compare_secret() tells */
+    /* A login that cannot be built is told by compare_secret(). */
+    if (place_login(t->owner.config, &t->place, address, conninfo, &err) == STATUS_OK) {
         t->trial = probe_create(t, LOOK_READ_FRESH, address, conninfo);
         t->handles_open++;
         t->tries = true;
