@@ -26,6 +26,7 @@ start=("${@:6}")
 begun=$data.rejoining lost=$data.lost
 written=$begun/data copy=$begun/copy own_files=$begun/settings
 settings=() # for `postgres`
+wal_end=- # just after the start of the old server's last WAL record, once that is known
 config_file='' # if it is not the one in DATA_DIR
 parted=     # set when a standby is treated as an old primary
 shared_place='' # a directory in which each of the two servers has a tablespace of its own
@@ -170,13 +171,15 @@ end_of_timeline() { by_replication "TIMELINE_HISTORY $timeline" 2>/dev/null | se
 
 # Fails if the directory cannot be moved aside, or if a rewind would delete what is not this server's.
 check_layout() {
-    local path real own by_hand='after a failover this server is made a standby by hand'
+    local path real own mounts by_hand='after a failover this server is made a standby by hand'
+    [ -e "$data/PG_VERSION" ] || fail "$data is no data directory"
     real=$(realpath "$data")
+    mounts=$(findmnt -rno TARGET) || fail "findmnt cannot tell what is mounted in $data: install util-linux"
     ! mountpoint -q --nofollow "$data" || fail "$data is a mount point and cannot be moved aside: $by_hand"
     while IFS= read -r path; do # a volume for pg_wal goes along and comes back, unless a new copy is needed
         printf -v path %b "$path"
         [[ $path != "$real"/* || $path = "$real/pg_wal" ]] || fail "$path is a mount point and cannot be moved aside: $by_hand"
-    done < <(findmnt -rno TARGET)
+    done <<<"$mounts"
     for path in "$data" "$data/pg_wal" "$data"/pg_tblspc/*; do
         [ -L "$path" ] || continue
         [[ $(readlink "$path") = /* ]] || fail "$path is a relative link and cannot be moved aside: make the link absolute"
@@ -185,7 +188,7 @@ check_layout() {
     done
     # Servers of different major versions may share the directory of a tablespace.
     own=PG_$(<"$data/PG_VERSION")_$(control "$data" 'Catalog version number')
-    path=$(find -H "$data"/pg_tblspc/[0-9]* -mindepth 1 -maxdepth 1 ! -name "$own" ! -name lost+found -print -quit 2>/dev/null) || true
+    path=$(find -H "$data"/pg_tblspc/[0-9]* -mindepth 1 -maxdepth 1 ! -name "$own" ! -name lost+found ! \( -type f -empty \) -print -quit 2>/dev/null) || true
     [ -z "$path" ] || fail "a rewind would delete $(realpath "${path%/*}")/${path##*/}: move it out of the tablespace's directory"
     path=$(find "$data/base" "$data/global" -maxdepth 1 -name 'pgsql_tmp*' -prune -o -type l -print -quit 2>/dev/null) || true
     [ -z "$path" ] || fail "$path is a link, which neither pg_rewind nor pg_basebackup follows: $by_hand"
@@ -319,6 +322,7 @@ own_records() { # OPTION...
     local part line begin end
     for part in "${parts[@]}"; do
         read -r line begin end <<<"$part"
+        end=${end/#-/$wal_end}
         if [ "$end" != - ]; then
             waldump -t "$line" -s "$begin" -e "$end" "$@" || return
         else
@@ -524,6 +528,7 @@ still_prepared() {
 
 save_tail() {
     local line begin end part last doubt=
+    wal_end=-
     find_parts
     [ "${parts[0]:-none}" != none ] || fail "its history and the new primary's have nothing in common, or use one number for two timelines"
     read -r line begin _ <<<"${parts[0]}"
@@ -546,7 +551,9 @@ save_tail() {
     end=$(cat "$save/last") # empty when no record could be read
     [ "$(number "${end:-0/0}")" = "$(number "$last")" ] || fail "what only it has cannot be read to its end: $(tail -1 "$save/end")"
     # From here on the end is known, so each error of pg_waldump counts. Without a transaction there may be no record before that end.
-    [ ! -s "$save/transactions" ] || parts=("${parts[@]/%-/$last}")
+    # A range that ends at a segment's first record is an error to pg_waldump, so this one includes that record's header of 24 bytes.
+    end=$(($(number "$last") + 24))
+    [ ! -s "$save/transactions" ] || printf -v wal_end %X/%X $((end >> 32)) $((end % 4294967296))
     read -r line begin _ <<<"${parts[0]}"
     { earlier_records "$line" "$begin" || : >"$save/doubt"; own_records -r Heap -r Heap2; } | changes "$save/transactions" >"$save/changes"
     [ ! -e "$save/doubt" ] || doubt=" (rows that they wrote before $begin may be missing: that WAL is gone)"
@@ -720,13 +727,13 @@ move_aside() {
 }
 
 # The rewound server replays from where the last common checkpoint began. pg_rewind removes that WAL unless the new primary still has it, so links keep it.
-# If pg_wal is on another file system, the newest segments are copied, into at most half of the free room. has_wal judges the result.
-rewind_keeping_wal() {
-    local file fork size copies
+# If pg_wal is on another file system, the newest segments are copied, into at most half of the room that the rewind leaves. has_wal judges the result.
+rewind_keeping_wal() { # PLAN
+    local file fork size copies=0 needed='need to copy ([0-9]+) MB'
     fork=$(fork_segment "$written") size=$(control "$written" 'Bytes per WAL segment')
     rm -rf "$begun/wal"
     mkdir "$begun/wal"
-    copies=$(($(free_kilobytes) * 512 / size))
+    [[ ! $1 =~ $needed ]] || copies=$((($(free_kilobytes) - BASH_REMATCH[1] * 1024) * 512 / size))
     while IFS= read -rd '' file; do
         [[ ! ${file: -16} < $fork ]] || ln "$file" "$begun/wal/" 2>/dev/null || { ((copies-- > 0)) && cp -p "$file" "$begun/wal/"; } || break
     done < <(printf '%s\0' "$written/pg_wal/"???????????????????????? | sort -rz)
@@ -944,14 +951,14 @@ elif [ -d "$data" ]; then
     if [ "$checksums" = on ] && [ "$(control "$data" 'Data page checksum version')" = 0 ]; then
         why='only the new primary has data checksums'
         copy_anew "$data"
-    elif plan=$(rewind "$data" --dry-run 2>&1) || only_links_are_in_the_way "$plan"; then
+    elif plan=$(rewind "$data" --dry-run --progress 2>&1) || only_links_are_in_the_way "$plan"; then
         how=rewound
         if ! grep -q 'no rewind required' <<<"$plan"; then
             [ -z "$shared_place" ] || fail "the two servers have different tablespaces in $shared_place, and pg_rewind would break off: make a new copy"
             slot_begins=$(at_primary "SELECT coalesce(min(restart_lsn), pg_current_wal_flush_lsn() - 1) FROM pg_replication_slots WHERE slot_name = '$slot'") ||
                 fail "the new primary does not answer any more"
             move_aside
-            rewind_keeping_wal
+            rewind_keeping_wal "$plan"
             if has_wal "$slot_begins"; then
                 follow_primary "$written"
                 mv -T "$written" "$data"

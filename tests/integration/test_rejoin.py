@@ -370,19 +370,19 @@ class RejoinTest(Pair):
         self.assertTrue(back and back <= set(os.listdir(status)), f"{back} must still count as archived")
         self.assert_whole()
 
-    def assert_with_wal_on_another_volume(self, how, free_kilobytes):
+    def assert_with_wal_on_another_volume(self, how, more_digits):
         self.part_after_a_slow_checkpoint()
-        df = f'[ -d {self.old.data}.rejoining/wal ] && printf "\\n- - - {free_kilobytes}" || /usr/bin/df "$@"'
-        for name, text in (("ln", '[[ $1 = -s* ]] && exec /usr/bin/ln "$@"'), ("df", df)):
+        for name, text in (("ln", '[[ $1 = -s* ]] && exec /usr/bin/ln "$@"'), ("df", 'printf "\\n- - - 1000000"')):
             run_as_account("bash", "-c", 'echo "$1" >"$0" && chmod +x "$0"', f"{self.old.directory}/{name}", f"#!/bin/bash\n{text}")
-        self.assertRegex(self.rejoin(environment={"PATH": f"{self.old.directory}:{os.environ['PATH']}"}).stdout, f"(?m)^{how}; it streams on timeline 2")
+        rewind = f'set -o pipefail; {BIN}/pg_rewind "$@" 2>&1 | sed "s/need to copy [0-9]/&{more_digits}/"'
+        self.assertRegex(self.rejoin(pg_rewind=rewind, environment={"PATH": f"{self.old.directory}:{os.environ['PATH']}"}).stdout, f"(?m)^{how}; it streams on timeline 2")
         self.assert_whole()
 
     def test_copies_keep_that_wal_when_no_link_can(self):
-        self.assert_with_wal_on_another_volume("rewound", free_kilobytes=10**6)
+        self.assert_with_wal_on_another_volume("rewound", more_digits="")
 
-    def test_the_server_is_copied_when_there_is_no_room_for_that_wal(self):
-        self.assert_with_wal_on_another_volume("copied", free_kilobytes=0)
+    def test_the_server_is_copied_when_the_rewind_needs_the_room_for_that_wal(self):
+        self.assert_with_wal_on_another_volume("copied", more_digits="000")
 
     def test_the_target_of_a_restore_of_long_ago(self):
         """A primary ignores it. A standby would stop there, promote itself, and put its timeline into the archive."""

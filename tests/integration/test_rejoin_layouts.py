@@ -58,6 +58,7 @@ class LayoutsTest(Pair):
         self.new.start()
         self.assert_refused(f"a rewind would delete {place}/PG_14_202107181")
         os.rename(f"{place}/PG_14_202107181", f"{place}.14")
+        run_as_account("touch", f"{place}/.keep")
         self.assertIn("rewound; it streams", self.rejoin().stdout)
 
     def test_a_share_that_is_mounted_deep_in_the_directory_is_not_emptied(self):
@@ -65,6 +66,10 @@ class LayoutsTest(Pair):
         run_as_account("mkdir", "-p", share)
         self.assert_refused(f"{share} is a mount point", "unshare", "-rm", "bash", "-c", 'mount --bind "$0" "$0" && exec unshare --map-user="$1" "${@:2}"', share,
                             str(os.stat(share).st_uid))
+
+    def test_mounts_that_cannot_be_listed_are_not_taken_for_none(self):
+        run_as_account("ln", "-s", "/bin/false", f"{self.old.directory}/findmnt")
+        self.assert_refused("findmnt cannot tell", "env", f"PATH={self.old.directory}:{os.environ['PATH']}")
 
     def assert_rewound_after_a_start_with(self, *words):
         start = [f"{BIN}/pg_ctl", *words, "-l", self.old.log_path, "-w", "start"]
