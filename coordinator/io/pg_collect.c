@@ -46,16 +46,12 @@ static bool lacks_memory(const char *line)
             strstr(line, "No buffer space") != NULL);
 }
 
-/* libpq has a line for each address that it has tried. A host without IPv6 says this of one address, and the others then tell about the server. */
+/* Of an IPv6 address the same words mostly mean that this host has lost IPv6. That is a failed path, and the probes must try the name's other addresses. */
 static bool lacks_a_port(const char *message)
 {
-    static const char reason[] = " failed: Cannot assign requested address";
-    const char *at = strstr(message, " failed: ");
-    bool any = at != NULL;
+    const char *reason = strstr(message, ": Cannot assign requested address");
 
-    while (at != NULL && strncmp(at, reason, sizeof reason - 1) == 0)
-        at = strstr(at + 1, " failed: ");
-    return any && at == NULL;
+    return reason != NULL && reason == strchr(message, ':');
 }
 
 /* libpq has no codes of its own. Its words are English, since this program sets no locale. */
@@ -75,7 +71,7 @@ void pg_connect_judge(const char *message, char sqlstate[6], struct error *err)
         (void)error_set(err, STATUS_FAILED, "%s; raise %s", line,
                         strstr(line, " in system") != NULL ? "sysctl fs.file-max" : "LimitNOFILE= of coordd");
     else if (no_port)
-        (void)error_set(err, STATUS_FAILED, "coordd's own host has no free port, or no address for it: %s", line);
+        (void)error_set(err, STATUS_FAILED, "coordd's own host has no free port: %s", line);
     else if (lacks_memory(line))
         (void)error_set(err, STATUS_FAILED, "coordd's own host is short of memory: %s", line);
     else if (strstr(line, "does not support SSL") != NULL)

@@ -410,11 +410,10 @@ static void on_search_slow(uv_timer_t *timer)
     resolver_rearm(q->resolver);
 }
 
-static struct resolve *ask_addresses(struct resolve *q, struct address_book *book)
+static struct resolve *ask_addresses(struct resolve *q, bool has_last_address)
 {
     const char *last_dot = strrchr(q->name, '.');
 
-    q->book = book;
     if (q->closing)
         return q;
     if (address_parse(q->name, 0, &q->result.addresses[0])) {
@@ -423,7 +422,7 @@ static struct resolve *ask_addresses(struct resolve *q, struct address_book *boo
         return q;
     }
     /* A name in the book has its last address, which is better than that of a stranger who has the name as it is written. */
-    q->as_written = book != NULL || last_dot == NULL || last_dot[1] == '\0';
+    q->as_written = has_last_address || last_dot == NULL || last_dot[1] == '\0';
     if (q->timeout_ms > SEARCH_MS)
         ASSERT(uv_timer_start(&q->timer, on_search_slow, SEARCH_MS, 0) == 0);
     ask_for(q, q->name);
@@ -433,7 +432,7 @@ static struct resolve *ask_addresses(struct resolve *q, struct address_book *boo
 
 struct resolve *resolve_begin(struct resolver *r, const char *name, uint32_t timeout_ms, resolve_cb done, void *ctx)
 {
-    return ask_addresses(question_create(r, name, timeout_ms, done, ctx), NULL);
+    return ask_addresses(question_create(r, name, timeout_ms, done, ctx), false);
 }
 
 /* ---- names that are remembered ---- */
@@ -455,7 +454,22 @@ struct resolve *resolve_remembered_begin(struct resolver *r, const char *name, u
     struct resolve *q = question_create(r, name, timeout_ms, done, ctx);
 
     (void)book_name(name, port, q->in_book);
-    return ask_addresses(q, r->book);
+    q->book = r->book;
+    return ask_addresses(q, r->book != NULL);
+}
+
+struct resolve *resolve_again_begin(struct resolver *r, const char *name, uint32_t timeout_ms, resolve_cb done,
+                                    void *ctx)
+{
+    return ask_addresses(question_create(r, name, timeout_ms, done, ctx), true);
+}
+
+void resolver_remember(struct resolver *r, const char *name, uint16_t port, const struct resolve_result *result)
+{
+    char in_book[ADDRESS_BOOK_NAME_MAX];
+
+    if (r->book != NULL)
+        address_book_put(r->book, book_name(name, port, in_book), result);
 }
 
 bool resolver_recall(const struct resolver *r, const char *name, uint16_t port, struct resolve_result *out)

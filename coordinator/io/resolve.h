@@ -46,7 +46,11 @@ void resolver_use_book(struct resolver *r, struct address_book *book); /* borrow
 /* As resolve_begin(), but the address at which `port` last worked comes first. The answer goes into the book, even if it comes after the deadline. */
 struct resolve *resolve_remembered_begin(struct resolver *r, const char *name, uint16_t port, uint32_t timeout_ms,
                                          resolve_cb done, void *ctx);
-/* The last such answer, however old. False: there was none. */
+/* For a name whose last address still works. The book stays as it is until the caller has checked the answer, and gives it to resolver_remember(). */
+struct resolve *resolve_again_begin(struct resolver *r, const char *name, uint32_t timeout_ms, resolve_cb done,
+                                    void *ctx);
+void resolver_remember(struct resolver *r, const char *name, uint16_t port, const struct resolve_result *result);
+/* The last remembered answer, however old. False: there was none. */
 bool resolver_recall(const struct resolver *r, const char *name, uint16_t port, struct resolve_result *out);
 void resolver_worked(struct resolver *r, const char *name, uint16_t port, const struct sockaddr_storage *address);
 

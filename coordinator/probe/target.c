@@ -174,6 +174,8 @@ static void on_look(void *ctx, const struct probe_result *result)
     if (begun.look == LOOK_READ_PERSISTENT && (!ok || sight_is_another(svc, result)) && t->read_well &&
         t->open[LOOK_READ_FRESH] == 0)
         look(t, LOOK_READ_FRESH, state_of(t)); /* new connections count, and this turn has tried none */
+    if (begun.look == LOOK_READ_PERSISTENT)
+        t->kept_in_vain = !ok;
     if (begun.look == LOOK_READ_PERSISTENT && ok) {
         t->read_no_canary = result->view.no_canary;
         t->setup = result->view.setup;

@@ -12,6 +12,7 @@
 
 /* After so many good logins, the password and the address are compared with secret and name. */
 #define COMPARE_LOGINS 10
+#define LOOKUPS_FAILED_TOLD 3 /* in a row, while the server answers; one lost packet is no news */
 
 static void probe_close(struct target *t, struct probe **place)
 {
@@ -70,7 +71,7 @@ void target_note_good_login(struct target *t, const struct postgres_view *view)
 {
     bool due = ++t->login_count % COMPARE_LOGINS == 0;
 
-    t->instance = view->instance;
+    t->seen = *view;
     t->name_due = t->name_due || due || t->name_flaw[0] != '\0';
     if (!t->read_well)
         remember_address(t);
@@ -83,6 +84,7 @@ void target_note_good_login(struct target *t, const struct postgres_view *view)
 static void choose_address(const struct target *t, const struct resolve_result *result, char *out)
 {
     bool moves_on = t->in_vain && (t->reported.word == OPINION_FAILED || t->reported.word == OPINION_UNKNOWN);
+    bool is_gone = t->reported.word == OPINION_FAILED || (t->read_nothing && t->kept_in_vain);
     size_t chosen = 0;
 
     for (size_t i = 0; i < result->address_count; i++) {
@@ -92,7 +94,7 @@ static void choose_address(const struct target *t, const struct resolve_result *
     }
     (void)address_text(&result->addresses[chosen], false, out, ADDRESS_TEXT_MAX);
     /* The name was wrong a moment ago, and one bad look does not make it right. */
-    if (t->name_flaw[0] != '\0' && !moves_on)
+    if (t->name_flaw[0] != '\0' && !moves_on && !is_gone)
         text_set(out, ADDRESS_TEXT_MAX, "%s", t->address);
 }
 
@@ -160,6 +162,13 @@ static void locate_by_book(struct target *t, const struct error *err)
         trouble(t, err);
 }
 
+/* A server without lease_guard shows no instance, and can only be told from its standby and from another database. */
+static bool is_same_server(const struct postgres_view *a, const struct postgres_view *b)
+{
+    return a->instance == b->instance && a->system_identifier == b->system_identifier &&
+           a->in_recovery == b->in_recovery;
+}
+
 static void on_tried(void *ctx, const struct probe_result *result)
 {
     struct target *t = ctx;
@@ -170,13 +179,13 @@ static void on_tried(void *ctx, const struct probe_result *result)
     if (result == NULL || t->closing || result->put_off || !t->read_well)
         return;
     t->name_flaw[0] = '\0';
-    if (result->outcome != PROBE_OK || result->view.instance != t->instance)
+    if (result->outcome != PROBE_OK || !is_same_server(&result->view, &t->seen))
         text_set(
             t->name_flaw, sizeof t->name_flaw,
             "%s now leads to %s, but that server answers only at %s; correct the name, or let it take logins there",
             TEXT_SHORT(t->place.host, 80), address_text(&t->trial_address, false, address, sizeof address), t->address);
     else if (locate(t, &moved))
-        remember_address(t);
+        resolver_remember(t->owner.config->resolver, t->place.host, t->place.port, &moved);
 }
 
 /* The server answers, so a wrong name must not lead the probes away from it: all nodes read the same record, and would agree that it is down. But a name that
@@ -190,6 +199,8 @@ static void compare_name(struct target *t, const struct resolve_result *result)
     for (size_t i = 0; i < result->address_count; i++) {
         if (text_equal(address_text(&result->addresses[i], false, address, sizeof address), t->address)) {
             t->name_flaw[0] = '\0';
+            resolver_remember(t->owner.config->resolver, t->place.host, t->place.port, result);
+            remember_address(t);
             return;
         }
     }
@@ -217,8 +228,11 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
         target_handle_closed(t);
         return;
     }
-    if (t->read_well && err != NULL)
+    t->lookups_failed = err != NULL ? t->lookups_failed + 1 : 0;
+    if (t->read_well && err != NULL && t->lookups_failed >= LOOKUPS_FAILED_TOLD)
         trouble(t, err);
+    else if (t->read_well && err != NULL)
+        t->name_due = true;
     else if (t->read_well)
         compare_name(t, result);
     else if (err != NULL)
@@ -230,6 +244,7 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
 
 void target_locate(struct target *t)
 {
+    struct resolver *resolver = t->owner.config->resolver;
     int64_t now_us = clock_now_us();
     bool settled = t->conninfo[0] != '\0' && t->read_well && t->trouble[0] == '\0' && !t->name_due;
 
@@ -238,8 +253,9 @@ void target_locate(struct target *t)
     t->located_us = now_us;
     t->name_due = false;
     t->handles_open++;
-    t->resolving = resolve_remembered_begin(t->owner.config->resolver, t->place.host, t->place.port, SIGHT_RESOLVE_MS,
-                                            on_resolved, t);
+    t->resolving = t->read_well ? resolve_again_begin(resolver, t->place.host, SIGHT_RESOLVE_MS, on_resolved, t)
+                                : resolve_remembered_begin(resolver, t->place.host, t->place.port, SIGHT_RESOLVE_MS,
+                                                           on_resolved, t);
 }
 
 void target_probes_close(struct target *t)

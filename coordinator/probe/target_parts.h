@@ -23,6 +23,7 @@ struct target {
     bool read_well;                   /* the last fresh read got a good answer */
     bool in_vain;                     /* the last fresh read at this address got no connection, or told nothing */
     bool read_nothing;                /* the last fresh read told nothing */
+    bool kept_in_vain;                /* the last read on the kept connection got no good answer */
     bool read_no_canary;              /* the last read on the kept connection could not use the canary table */
     bool wrote_nothing;               /* the last canary told nothing, and not for want of a lease */
     struct postgres_setup setup;      /* as of the last good read */
@@ -32,7 +33,8 @@ struct target {
     char secret_flaw[ERROR_TEXT_MAX]; /* why the next start of coordd could not log in; "": it could */
     char name_flaw[ERROR_TEXT_MAX];   /* likewise, why it would not find the server */
     bool name_due;                    /* for a lookup, although the server answers */
-    instance_id instance;             /* of the last good fresh read */
+    unsigned lookups_failed;          /* in a row */
+    struct postgres_view seen;        /* by the last good fresh read */
     struct probe *trial;              /* of trial_address, to which the name has moved; NULL: there was none */
     bool tries;                       /* its look is under way */
     struct sockaddr_storage trial_address;

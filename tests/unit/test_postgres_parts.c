@@ -51,10 +51,8 @@ TEST(a_refusal_by_a_living_server_is_no_failure)
         { "could not create socket: No buffer space available\n", PROBE_NEUTRAL },
         { "could not create socket: Cannot allocate memory\n", PROBE_NEUTRAL },
         { "out of memory\n", PROBE_NEUTRAL },
-        { "connection to server at \"::2\" failed: Cannot assign requested address\n", PROBE_NEUTRAL },
-        { "connection to server at \"::2\" failed: Cannot assign requested address\n"
-          "connection to server at \"10.0.0.2\" failed: Connection refused\n",
-          PROBE_FAILED },
+        { "connection to server at \"10.0.0.2\", port 5432 failed: Cannot assign requested address\n", PROBE_NEUTRAL },
+        { "connection to server at \"::2\", port 5432 failed: Cannot assign requested address\n", PROBE_FAILED },
         { "could not fork new process for connection: Cannot allocate memory\n", PROBE_FAILED },
         { "could not find digest for NID UNDEF\n", PROBE_NEUTRAL }, /* a certificate that is signed with Ed25519 */
         { "authentication method 6 not supported\n", PROBE_NEUTRAL },

@@ -7,11 +7,14 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
+#include "io/address_book.h"
+
 AROUND_EACH_TEST(open_world, close_world);
 
 #define MOVED 6 /* probe_of() gives 192.0.2.7 for it */
 
-static struct postgres_view there; /* what answers at the new address */
+static struct postgres_view here, there; /* what answers at the old address, and at the new one */
+static enum probe_outcome outcome_here;
 
 static void name_leads_to(const char *line)
 {
@@ -33,25 +36,29 @@ static void begin_with_a_name(void)
     mounted = true;
     assert_int_equal(mount(hosts, "/etc/hosts", NULL, MS_BIND, NULL) | unlink(hosts), 0);
     name_leads_to("192.0.2.1 db.test\n");
+    here = (struct postgres_view){ .reached = true, .current_lsn = 5000, .instance = 1 };
+    outcome_here = PROBE_OK;
     service_add();
     w->state.services[0].config.site_count = 1;
     text_set(site(0)->host, sizeof site(0)->host, "db.test");
     apply_config();
 }
 
-/* Each look at either address gets a good answer. */
+/* Answers each look at either address. */
 static bool serves(void)
 {
-    const struct postgres_view here = { .current_lsn = 5000, .instance = 1 };
+    for (unsigned i = 0; i < w->fake_count; i++) {
+        bool old = text_equal(w->fakes[i].address, "192.0.2.1");
 
-    for (unsigned i = 0; i < w->fake_count; i++)
-        answer(&w->fakes[i], PROBE_OK, text_equal(w->fakes[i].address, "192.0.2.1") ? &here : &there);
+        answer(&w->fakes[i], old ? outcome_here : PROBE_OK, old ? &here : &there);
+    }
     return probe_of(0, LOOK_CANARY) != NULL && opinion_of(0).word == OPINION_UP;
 }
 
 static bool has_moved(void)
 {
-    return !serves() && probe_of(MOVED, LOOK_CANARY) != NULL;
+    (void)serves();
+    return probe_of(MOVED, LOOK_CANARY) != NULL;
 }
 
 static bool warns(void)
@@ -64,23 +71,59 @@ static bool is_quiet(void)
     return !warns();
 }
 
-TEST(the_probes_follow_a_name_that_has_moved_with_its_server)
+static void lead_the_name_to_another_server(void)
+{
+    run_until(serves, "a primary");
+    there = (struct postgres_view){ .current_lsn = 5000, .instance = 2 };
+    name_leads_to("192.0.2.7 db.test\n");
+    run_until(warns, "a warning");
+}
+
+TEST(the_probes_and_the_book_follow_a_name_only_to_the_same_server)
+{
+    static struct address_book book;
+
+    address_book_open(&book, &w->loop, "/nonexistent/addresses"); /* only its text is looked at */
+    resolver_use_book(w->resolver, &book);
+    begin_with_a_name();
+    lead_the_name_to_another_server();
+    assert_says(book.text, " 192.0.2.1\n");
+    there = here;
+    run_until(has_moved, "probes at the new address");
+    assert_says(book.text, " 192.0.2.7\n");
+    assert_null(prober_restart_flaw(w->prober, 0));
+}
+
+TEST(without_a_guard_a_standby_is_not_taken_for_the_same_server)
 {
     begin_with_a_name();
+    here.instance = 0;
     run_until(serves, "a primary");
-    there = (struct postgres_view){ .current_lsn = 5000, .instance = 1 };
+    there = (struct postgres_view){ .in_recovery = true };
     name_leads_to("192.0.2.7 db.test\n");
+    run_until(warns, "a warning");
+}
+
+TEST(a_name_that_has_moved_first_is_followed_when_only_a_proxy_is_left_at_the_old_address)
+{
+    begin_with_a_name();
+    lead_the_name_to_another_server();
+    outcome_here = PROBE_FAILED;
     run_until(has_moved, "probes at the new address");
-    assert_null(prober_restart_flaw(w->prober, 0));
+}
+
+TEST(a_name_that_has_moved_first_is_followed_when_a_stranger_refuses_the_login_at_the_old_address)
+{
+    begin_with_a_name();
+    lead_the_name_to_another_server();
+    outcome_here = PROBE_NEUTRAL;
+    run_until(has_moved, "probes at the new address");
 }
 
 TEST(a_name_that_leads_to_another_server_is_told_and_one_bad_look_does_not_follow_it)
 {
     begin_with_a_name();
-    run_until(serves, "a primary");
-    there = (struct postgres_view){ .current_lsn = 5000, .instance = 2 };
-    name_leads_to("192.0.2.7 db.test\n");
-    run_until(warns, "a warning");
+    lead_the_name_to_another_server();
     assert_says(prober_restart_flaw(w->prober, 0), "db.test now leads to 192.0.2.7, but");
     while (probe_of(0, LOOK_READ_FRESH)->open == 0)
         (void)uv_run(&w->loop, UV_RUN_ONCE);
