@@ -188,7 +188,7 @@ check_layout() {
     done
     # Servers of different major versions may share the directory of a tablespace.
     own=PG_$(<"$data/PG_VERSION")_$(control "$data" 'Catalog version number')
-    path=$(find -H "$data"/pg_tblspc/[0-9]* -mindepth 1 -maxdepth 1 ! -name "$own" ! -name lost+found ! \( -type f -empty \) -print -quit 2>/dev/null) || true
+    path=$(find -H "$data"/pg_tblspc/[0-9]* -mindepth 1 -maxdepth 1 ! -name "$own" ! -name lost+found ! \( -type f -empty -writable \) -print -quit 2>/dev/null) || true
     [ -z "$path" ] || fail "a rewind would delete $(realpath "${path%/*}")/${path##*/}: move it out of the tablespace's directory"
     path=$(find "$data/base" "$data/global" -maxdepth 1 -name 'pgsql_tmp*' -prune -o -type l -print -quit 2>/dev/null) || true
     [ -z "$path" ] || fail "$path is a link, which neither pg_rewind nor pg_basebackup follows: $by_hand"
@@ -729,19 +729,20 @@ move_aside() {
 # The rewound server replays from where the last common checkpoint began. pg_rewind removes that WAL unless the new primary still has it, so links keep it.
 # If pg_wal is on another file system, the newest segments are copied, into at most half of the room that the rewind leaves. has_wal judges the result.
 rewind_keeping_wal() { # PLAN
-    local file fork size copies=0 needed='need to copy ([0-9]+) MB'
+    local plan=$1 file fork size copies=0 needed='need to copy ([0-9]+) MB'
     fork=$(fork_segment "$written") size=$(control "$written" 'Bytes per WAL segment')
     rm -rf "$begun/wal"
     mkdir "$begun/wal"
-    [[ ! $1 =~ $needed ]] || copies=$((($(free_kilobytes) - BASH_REMATCH[1] * 1024) * 512 / size))
-    while IFS= read -rd '' file; do
-        [[ ! ${file: -16} < $fork ]] || ln "$file" "$begun/wal/" 2>/dev/null || { ((copies-- > 0)) && cp -p "$file" "$begun/wal/"; } || break
-    done < <(printf '%s\0' "$written/pg_wal/"???????????????????????? | sort -rz)
-    cp -r "$written/pg_wal/archive_status" "$begun/wal/.status"
     for file in "$own_files"/{*,.[!.]*}; do # pg_rewind would break off at a link or a read-only file, and follow_primary puts these back
         file=$written/${file##*/}
         [[ ! -e $file && ! -L $file ]] || find "$file" \( -type l -o ! -writable \( -type f -o -type d -empty \) \) -delete
     done
+    [[ $plan =~ $needed ]] || plan=$(rewind "$written" --dry-run --progress 2>&1) || true # such a link has ended the first dry run early
+    [[ ! $plan =~ $needed ]] || copies=$((($(free_kilobytes) - BASH_REMATCH[1] * 1024) * 512 / size))
+    while IFS= read -rd '' file; do
+        [[ ! ${file: -16} < $fork ]] || ln "$file" "$begun/wal/" 2>/dev/null || { ((copies-- > 0)) && cp -p "$file" "$begun/wal/"; } || break
+    done < <(printf '%s\0' "$written/pg_wal/"???????????????????????? | sort -rz)
+    cp -r "$written/pg_wal/archive_status" "$begun/wal/.status"
     rewind "$written" >/dev/null
     for file in "$begun/wal/"*; do # pg_rewind empties a file before it fetches it, and the new primary may have removed it by then
         [[ ! -e $file || -e $written/pg_wal/${file##*/} || $(stat -c %s "$file") != "$size" ]] || { mv "$file" "$written/pg_wal/"; sync "$written/pg_wal/${file##*/}"; }

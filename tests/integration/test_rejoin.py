@@ -58,6 +58,19 @@ class Pair(unittest.TestCase):
         self.new.sql("INSERT INTO orders VALUES (4001, 'new')")
         self.new.sql("CHECKPOINT")
 
+    def part_after_a_slow_checkpoint(self):
+        """A checkpoint takes minutes, and the rewound server replays from where it began."""
+        self.old.configure({"checkpoint_timeout": "'1h'", "wal_keep_size": "'1GB'"})
+        self.old.reload()
+        self.old.sql("CREATE TABLE filler AS SELECT generate_series(1, 100000)")
+        with subprocess.Popen([f"{BIN}/psql", "-Xq", "-d", self.old.dsn(), "-c", "SELECT pg_backup_start('spread')"], stdout=subprocess.DEVNULL):
+            wait_until(lambda: "checkpoint starting: force wait" in self.old.log(), "a slow checkpoint")
+            for _ in range(3):
+                self.old.sql("INSERT INTO filler VALUES (0); SELECT pg_switch_wal()")
+            self.old.sql("ALTER SYSTEM SET checkpoint_completion_target = 0")
+            self.old.reload()
+        self.part()
+
     def command(self, **changed):
         primary = changed.get("primary", f"host={self.new.directory} port=5432 user=postgres")
         scripts = {name: text for name, text in changed.items() if name.startswith(("pg_", "psql"))}
@@ -346,19 +359,6 @@ class RejoinTest(Pair):
         done = self.rejoin(pg_rewind="echo could not find previous WAL record >&2; exit 1", environment={"PATH": f"{self.old.directory}:{os.environ['PATH']}"})
         self.assertRegex(done.stdout, "copied; it streams on timeline 2")
 
-    def part_after_a_slow_checkpoint(self):
-        """A checkpoint takes minutes, and the rewound server replays from where it began."""
-        self.old.configure({"checkpoint_timeout": "'1h'", "wal_keep_size": "'1GB'"})
-        self.old.reload()
-        self.old.sql("CREATE TABLE filler AS SELECT generate_series(1, 100000)")
-        with subprocess.Popen([f"{BIN}/psql", "-Xq", "-d", self.old.dsn(), "-c", "SELECT pg_backup_start('spread')"], stdout=subprocess.DEVNULL):
-            wait_until(lambda: "checkpoint starting: force wait" in self.old.log(), "a slow checkpoint")
-            for _ in range(3):
-                self.old.sql("INSERT INTO filler VALUES (0); SELECT pg_switch_wal()")
-            self.old.sql("ALTER SYSTEM SET checkpoint_completion_target = 0")
-            self.old.reload()
-        self.part()
-
     def test_the_new_primary_has_removed_wal_from_before_the_last_common_checkpoint(self):
         self.part_after_a_slow_checkpoint()
         archived = {f"{name}.done" for name in os.listdir(f"{self.old.data}/pg_wal") if len(name) == 24}
@@ -369,20 +369,6 @@ class RejoinTest(Pair):
         back = {name for name in gone if os.path.exists(f"{self.old.data}/pg_wal/{name[:24]}")}
         self.assertTrue(back and back <= set(os.listdir(status)), f"{back} must still count as archived")
         self.assert_whole()
-
-    def assert_with_wal_on_another_volume(self, how, more_digits):
-        self.part_after_a_slow_checkpoint()
-        for name, text in (("ln", '[[ $1 = -s* ]] && exec /usr/bin/ln "$@"'), ("df", 'printf "\\n- - - 1000000"')):
-            run_as_account("bash", "-c", 'echo "$1" >"$0" && chmod +x "$0"', f"{self.old.directory}/{name}", f"#!/bin/bash\n{text}")
-        rewind = f'set -o pipefail; {BIN}/pg_rewind "$@" 2>&1 | sed "s/need to copy [0-9]/&{more_digits}/"'
-        self.assertRegex(self.rejoin(pg_rewind=rewind, environment={"PATH": f"{self.old.directory}:{os.environ['PATH']}"}).stdout, f"(?m)^{how}; it streams on timeline 2")
-        self.assert_whole()
-
-    def test_copies_keep_that_wal_when_no_link_can(self):
-        self.assert_with_wal_on_another_volume("rewound", more_digits="")
-
-    def test_the_server_is_copied_when_the_rewind_needs_the_room_for_that_wal(self):
-        self.assert_with_wal_on_another_volume("copied", more_digits="000")
 
     def test_the_target_of_a_restore_of_long_ago(self):
         """A primary ignores it. A standby would stop there, promote itself, and put its timeline into the archive."""

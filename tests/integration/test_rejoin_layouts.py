@@ -58,7 +58,9 @@ class LayoutsTest(Pair):
         self.new.start()
         self.assert_refused(f"a rewind would delete {place}/PG_14_202107181")
         os.rename(f"{place}/PG_14_202107181", f"{place}.14")
-        run_as_account("touch", f"{place}/.keep")
+        run_as_account("install", "-m", "444", "/dev/null", f"{place}/.keep")  # pg_rewind would break off at it
+        self.assertIn(f"{place}/.keep", self.rejoin().stdout)
+        os.chmod(f"{place}/.keep", 0o644)
         self.assertIn("rewound; it streams", self.rejoin().stdout)
 
     def test_a_share_that_is_mounted_deep_in_the_directory_is_not_emptied(self):
@@ -70,6 +72,22 @@ class LayoutsTest(Pair):
     def test_mounts_that_cannot_be_listed_are_not_taken_for_none(self):
         run_as_account("ln", "-s", "/bin/false", f"{self.old.directory}/findmnt")
         self.assert_refused("findmnt cannot tell", "env", f"PATH={self.old.directory}:{os.environ['PATH']}")
+
+    def assert_with_wal_on_another_volume(self, how, more_digits):
+        self.part_after_a_slow_checkpoint()
+        for name, text in (("ln", '[[ $1 = -s* ]] && exec /usr/bin/ln "$@"'), ("df", 'printf "\\n- - - 1000000"')):
+            run_as_account("bash", "-c", 'echo "$1" >"$0" && chmod +x "$0"', f"{self.old.directory}/{name}", f"#!/bin/bash\n{text}")
+        rewind = f'set -o pipefail; {BIN}/pg_rewind "$@" 2>&1 | sed "s/need to copy [0-9]/&{more_digits}/"'
+        self.assertRegex(self.rejoin(pg_rewind=rewind, environment={"PATH": f"{self.old.directory}:{os.environ['PATH']}"}).stdout, f"(?m)^{how}; it streams on timeline 2")
+        self.assert_whole()
+
+    def test_copies_keep_the_wal_of_the_last_common_checkpoint_when_no_link_can(self):
+        for server in (self.old, self.new):  # it ends the first dry run early
+            run_as_account("ln", "-s", "/etc/hostname", f"{server.data}/root.crt")
+        self.assert_with_wal_on_another_volume("rewound", more_digits="")
+
+    def test_the_server_is_copied_when_the_rewind_needs_the_room_for_that_wal(self):
+        self.assert_with_wal_on_another_volume("copied", more_digits="000")
 
     def assert_rewound_after_a_start_with(self, *words):
         start = [f"{BIN}/pg_ctl", *words, "-l", self.old.log_path, "-w", "start"]
