@@ -175,7 +175,7 @@ static void on_look(void *ctx, const struct probe_result *result)
         t->open[LOOK_READ_FRESH] == 0)
         look(t, LOOK_READ_FRESH, state_of(t)); /* new connections count, and this turn has tried none */
     if (begun.look == LOOK_READ_PERSISTENT)
-        t->kept_in_vain = !ok;
+        t->kept_shut_out = strncmp(result->view.sqlstate, "28", 2) == 0 || text_equal(result->view.sqlstate, "3D000");
     if (begun.look == LOOK_READ_PERSISTENT && ok) {
         t->read_no_canary = result->view.no_canary;
         t->setup = result->view.setup;

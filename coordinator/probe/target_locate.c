@@ -84,7 +84,7 @@ void target_note_good_login(struct target *t, const struct postgres_view *view)
 static void choose_address(const struct target *t, const struct resolve_result *result, char *out)
 {
     bool moves_on = t->in_vain && (t->reported.word == OPINION_FAILED || t->reported.word == OPINION_UNKNOWN);
-    bool is_gone = t->reported.word == OPINION_FAILED || (t->read_nothing && t->kept_in_vain);
+    bool is_gone = t->reported.word == OPINION_FAILED || t->kept_shut_out;
     size_t chosen = 0;
 
     for (size_t i = 0; i < result->address_count; i++) {
@@ -145,7 +145,7 @@ static bool locate(struct target *t, const struct resolve_result *result)
             t->name_flaw[0] = '\0';
         (void)text_copy(t->address, sizeof t->address, address);
         (void)text_copy(t->conninfo, sizeof t->conninfo, conninfo);
-        t->in_vain = false;
+        t->in_vain = t->kept_shut_out = false;
         for (enum look look = 0; look < LOOK_COUNT; look++)
             target_probe_replace(t, look);
     }
@@ -247,15 +247,16 @@ void target_locate(struct target *t)
     struct resolver *resolver = t->owner.config->resolver;
     int64_t now_us = clock_now_us();
     bool settled = t->conninfo[0] != '\0' && t->read_well && t->trouble[0] == '\0' && !t->name_due;
+    bool doubts_the_name = t->read_well || t->name_flaw[0] != '\0';
 
     if (t->resolving != NULL || settled || now_us - t->located_us < LOCATE_AGAIN_US)
         return;
     t->located_us = now_us;
     t->name_due = false;
     t->handles_open++;
-    t->resolving = t->read_well ? resolve_again_begin(resolver, t->place.host, SIGHT_RESOLVE_MS, on_resolved, t)
-                                : resolve_remembered_begin(resolver, t->place.host, t->place.port, SIGHT_RESOLVE_MS,
-                                                           on_resolved, t);
+    t->resolving = doubts_the_name ? resolve_again_begin(resolver, t->place.host, SIGHT_RESOLVE_MS, on_resolved, t)
+                                   : resolve_remembered_begin(resolver, t->place.host, t->place.port, SIGHT_RESOLVE_MS,
+                                                              on_resolved, t);
 }
 
 void target_probes_close(struct target *t)

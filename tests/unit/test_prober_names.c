@@ -15,6 +15,7 @@ AROUND_EACH_TEST(open_world, close_world);
 
 static struct postgres_view here, there; /* what answers at the old address, and at the new one */
 static enum probe_outcome outcome_here;
+static struct address_book book;
 
 static void name_leads_to(const char *line)
 {
@@ -38,6 +39,8 @@ static void begin_with_a_name(void)
     name_leads_to("192.0.2.1 db.test\n");
     here = (struct postgres_view){ .reached = true, .current_lsn = 5000, .instance = 1 };
     outcome_here = PROBE_OK;
+    address_book_open(&book, &w->loop, "/nonexistent/addresses"); /* only its text is looked at */
+    resolver_use_book(w->resolver, &book);
     service_add();
     w->state.services[0].config.site_count = 1;
     text_set(site(0)->host, sizeof site(0)->host, "db.test");
@@ -81,10 +84,6 @@ static void lead_the_name_to_another_server(void)
 
 TEST(the_probes_and_the_book_follow_a_name_only_to_the_same_server)
 {
-    static struct address_book book;
-
-    address_book_open(&book, &w->loop, "/nonexistent/addresses"); /* only its text is looked at */
-    resolver_use_book(w->resolver, &book);
     begin_with_a_name();
     lead_the_name_to_another_server();
     assert_says(book.text, " 192.0.2.1\n");
@@ -117,6 +116,7 @@ TEST(a_name_that_has_moved_first_is_followed_when_a_stranger_refuses_the_login_a
     begin_with_a_name();
     lead_the_name_to_another_server();
     outcome_here = PROBE_NEUTRAL;
+    text_set(here.sqlstate, sizeof here.sqlstate, "28P01");
     run_until(has_moved, "probes at the new address");
 }
 
@@ -135,6 +135,19 @@ TEST(a_name_that_leads_to_another_server_is_told_and_one_bad_look_does_not_follo
     name_leads_to("192.0.2.1 db.test\n");
     run_until(is_quiet, "the end of the warning");
     assert_true(serves());
+}
+
+TEST(a_server_that_is_full_is_not_left_for_a_wrong_name)
+{
+    begin_with_a_name();
+    lead_the_name_to_another_server();
+    outcome_here = PROBE_NEUTRAL;
+    text_set(here.sqlstate, sizeof here.sqlstate, "53300");
+    for (uint64_t end_ms = uv_now(&w->loop) + 4500; uv_now(&w->loop) < end_ms;) { /* two lookups */
+        (void)uv_run(&w->loop, UV_RUN_ONCE);
+        assert_true(serves());
+    }
+    assert_says(book.text, " 192.0.2.1\n");
 }
 
 TEST(a_name_that_is_deleted_is_told)
