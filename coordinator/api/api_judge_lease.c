@@ -377,6 +377,8 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
     const char *rival = state_site_name(s, site), *primary = state_site_name(s, svc->primary);
     enum verdict verdict = svc->views[svc->primary].verdict;
     bool open = rival_is_open(s, svc, site), serves = lease_live(&svc->lease) && verdict == VERDICT_UP;
+    /* A promotion by hand is advised only while the rival's own node says that it is closed. */
+    bool standby = !serves && !open && service_site_heard(s, svc, site) && api_primary_is_a_standby(s, svc);
 
     if (site != SITE_NONE && (rival_may_be_forgotten(s, svc) || rival_is_orphaned(s, svc, site))) {
         judge_forgotten_move(s, svc, site, out);
@@ -393,7 +395,7 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
         return true;
     }
     api_say(out, API_CRITICAL, "%s %s writes without a lease, but the cluster's primary is %s, which is %s%s", rival,
-            open ? "takes" : "may have taken", primary, verdict_word(verdict),
+            open ? "takes" : "may have taken", primary, standby ? "still a standby" : verdict_word(verdict),
             serves ? ": there may be two primaries" : "");
     if (serves)
         api_way_out(
@@ -411,6 +413,8 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
             "if %s has the writes that you need, keep PostgreSQL and coordd at %s off, and follow \"Breaking the "
             "glass\" in docs/lease_guard.md; else stop PostgreSQL at %s before you start or promote another",
             rival, primary, rival);
+    if (standby)
+        text_add(out->way_out, sizeof out->way_out, "; to go on at %s after that: SELECT pg_promote() there", primary);
     return true;
 }
 

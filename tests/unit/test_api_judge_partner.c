@@ -500,6 +500,11 @@ TEST_ON(a_new_primary_that_is_a_standby_again_is_named_in_place_of_its_first_wri
     core_pass(k, 1000);
     assert_accepted(core_assign(k, STEP_CANARY, B), k);
     assert_says(judge(k)->way_out, "SELECT pg_promote() at site-b");
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    core_app(k)->views[A].rival = true; /* its warning comes first, and must not hide this */
+    assert_says(judge(k)->summary, "without a lease, but the cluster's primary is site-b, which is still a standby");
+    assert_says(judge(k)->way_out, "at site-b after that: SELECT pg_promote()");
+    core_app(k)->views[A].rival = false;
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_says(judge(k)->way_out, "coordctl skip");
     core_app(k)->config.site_count = 3;
