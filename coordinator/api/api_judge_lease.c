@@ -377,8 +377,9 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
     const char *rival = state_site_name(s, site), *primary = state_site_name(s, svc->primary);
     enum verdict verdict = svc->views[svc->primary].verdict;
     bool open = rival_is_open(s, svc, site), serves = lease_live(&svc->lease) && verdict == VERDICT_UP;
-    /* A promotion by hand is advised only while the rival's own node says that it is closed. */
-    bool standby = !serves && !open && service_site_heard(s, svc, site) && api_primary_is_a_standby(s, svc);
+    /* A promotion by hand is advised only beside a single rival, whose node is heard and does not find it open. */
+    bool contained = !open && service_site_heard(s, svc, site) && rival_besides(svc, site) == SITE_NONE;
+    bool standby = !serves && contained && api_primary_is_a_standby(s, svc);
 
     if (site != SITE_NONE && (rival_may_be_forgotten(s, svc) || rival_is_orphaned(s, svc, site))) {
         judge_forgotten_move(s, svc, site, out);
@@ -414,7 +415,8 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
             "glass\" in docs/lease_guard.md; else stop PostgreSQL at %s before you start or promote another",
             rival, primary, rival);
     if (standby)
-        text_add(out->way_out, sizeof out->way_out, "; to go on at %s after that: SELECT pg_promote() there", primary);
+        text_add(out->way_out, sizeof out->way_out, "; only to give its writes up, then SELECT pg_promote() at %s",
+                 primary);
     return true;
 }
 
