@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -71,6 +72,13 @@ void io_guard_fail(struct io_guard *g, const char *format, ...)
 static void fail_write(struct io_guard *g, const char *what, int rv)
 {
     io_guard_fail(g, "writing the Raft %s failed: %s: %s", what, raft_strerror(rv), g->config.inner->errmsg);
+}
+
+/* libraft 0.22.1 does not say why it cannot open the file of term and vote. It writes that file in this thread, so errno tells. */
+static void fail_metadata(struct io_guard *g, const char *what, int rv)
+{
+    io_guard_fail(g, "writing the Raft %s failed: %s: %s%s%s", what, raft_strerror(rv), g->config.inner->errmsg,
+                  errno != 0 ? "; the last system error: " : "", errno != 0 ? strerror(errno) : "");
 }
 
 static void fail_receipt(struct io_guard *g, int wrong)
@@ -266,9 +274,10 @@ static int guard_set_term(struct raft_io *outer, raft_term term)
     struct io_guard *g = guard_of(outer);
     if (g->dead)
         return RAFT_IOERR;
+    errno = 0;
     int rv = mirrored(g, g->config.inner->set_term(g->config.inner, term));
     if (rv != 0)
-        fail_write(g, "term", rv);
+        fail_metadata(g, "term", rv);
     else
         receipt_term(g, term, 0);
     return rv == 0 && g->dead ? RAFT_IOERR : rv;
@@ -279,9 +288,10 @@ static int guard_set_vote(struct raft_io *outer, raft_id id)
     struct io_guard *g = guard_of(outer);
     if (g->dead)
         return RAFT_IOERR;
+    errno = 0;
     int rv = mirrored(g, g->config.inner->set_vote(g->config.inner, id));
     if (rv != 0)
-        fail_write(g, "vote", rv);
+        fail_metadata(g, "vote", rv);
     else
         receipt_term(g, g->stored_term, id);
     return rv == 0 && g->dead ? RAFT_IOERR : rv;

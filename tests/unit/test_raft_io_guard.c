@@ -121,10 +121,27 @@ TEST_ON(a_term_that_cannot_be_written_is_fatal, struct rig *r)
     expect_dead(r, "term failed: I/O error: fdatasync: Input/output error");
 }
 
+static int set_term_without_a_descriptor(struct raft_io *io, raft_term term)
+{
+    (void)term;
+    strcpy(io->errmsg, "persist metadata1: ");
+    errno = EMFILE;
+    return RAFT_IOERR;
+}
+
+TEST_ON(the_cause_is_named_when_the_library_leaves_it_out, struct rig *r)
+{
+    r->inner.set_term = set_term_without_a_descriptor;
+    assert_int_equal(rig_outer(r)->set_term(rig_outer(r), 4), RAFT_IOERR);
+    expect_dead(r, "Too many open files");
+}
+
 TEST_ON(a_vote_that_cannot_be_written_is_fatal, struct rig *r)
 {
     r->fail = RAFT_NOSPACE;
+    errno = EAGAIN; /* of an earlier call */
     assert_int_equal(rig_outer(r)->set_vote(rig_outer(r), 4), RAFT_NOSPACE);
+    assert_null(strstr(r->reason, "system error"));
     expect_dead(r, "vote failed");
 }
 
