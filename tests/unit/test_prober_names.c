@@ -150,12 +150,16 @@ TEST(a_server_that_is_full_is_not_left_for_a_wrong_name)
     assert_says(book.text, " 192.0.2.1\n");
 }
 
-TEST(a_name_that_is_deleted_is_told)
+TEST(a_name_that_is_deleted_is_told_but_not_at_the_first_failed_lookup)
 {
+    uint64_t deleted_ms;
+
     begin_with_a_name();
     run_until(serves, "a primary");
+    deleted_ms = uv_now(&w->loop);
     name_leads_to("");
     run_until(warns, "a warning");
+    assert_true(uv_now(&w->loop) - deleted_ms > 3000); /* lookups are 2 s apart, and load only makes them later */
     name_leads_to("192.0.2.1 db.test\n");
     run_until(is_quiet, "the end of the warning");
 }
