@@ -207,7 +207,7 @@ static bool can_signal(void)
     return can;
 }
 
-static int run(const struct node_config *config)
+static int run(const struct node_config *config, const char *path)
 {
     char supervise[PATH_MAX + 32];
 
@@ -231,7 +231,7 @@ static int run(const struct node_config *config)
     allow_open_files();
     tls_flood_limit();
     log_set_level(config->log_level);
-    return daemon_run(config, supervise);
+    return daemon_run(config, path, supervise);
 }
 
 static bool take_options(int argc, char **argv, struct command_line *line)
@@ -316,5 +316,5 @@ int main(int argc, char **argv)
         return recover_run(&config, &line.recover);
     if (strcmp(verb, "join") == 0)
         return join(&config, &line);
-    return strcmp(verb, "bootstrap") == 0 ? bootstrap(&config) : run(&config);
+    return strcmp(verb, "bootstrap") == 0 ? bootstrap(&config) : run(&config, line.path);
 }

@@ -115,6 +115,7 @@ static void on_beat(uv_timer_t *beat)
     daemon_peers_beat(d);
     daemon_watch_beat(d);
     daemon_keep(d);
+    node_file_follow(&d->file, clock_now_us());
 }
 
 /* --- the node's ports --- */
@@ -551,12 +552,13 @@ static void start_failed(const struct daemon *d, const struct error *err)
     _exit(d->directory_lost ? DAEMON_EXIT_DIRECTORY : EXIT_FAILURE);
 }
 
-int daemon_run(const struct node_config *config, const char *supervise_path)
+int daemon_run(const struct node_config *config, const char *config_path, const char *supervise_path)
 {
     struct daemon *d = daemon_create(config);
     struct error err = ERROR_NONE;
     int code;
 
+    d->file = (struct node_file){ .loop = &d->loop, .path = config_path };
     daemon_find_remote_files(d);
     init_handles(d);
     d->resolver = resolver_create(&d->loop, NULL, &err); /* the nodes look each other up with it, too */

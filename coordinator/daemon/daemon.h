@@ -29,6 +29,7 @@
 #include "config/config.h"
 #include "daemon/kept_reports.h"
 #include "daemon/kept_states.h"
+#include "daemon/node_file.h"
 #include "fencing/data_dir_job.h"
 #include "fencing/guard_client.h"
 #include "io/address_book.h"
@@ -112,6 +113,7 @@ struct daemon {
     int64_t started_us;
     struct command_cluster_init first; /* the cluster as this node's file has it */
     struct node_uv *raft, *closing_raft;
+    struct node_file file;
     struct kept_states kept;
     struct kept_reports reports;
     struct daemon_guard guards[SERVICES_MAX]; /* by index into config.local */
@@ -161,8 +163,8 @@ struct daemon {
     int handles_open;
 };
 
-/* Runs until SIGTERM or SIGINT; the process's exit code. */
-int daemon_run(const struct node_config *config, const char *supervise_path);
+/* Runs until SIGTERM or SIGINT; the process's exit code. `config` was read from `config_path`. */
+int daemon_run(const struct node_config *config, const char *config_path, const char *supervise_path);
 
 /* The applied state, for the callbacks of other rooms. */
 const struct state *daemon_state(void *daemon);

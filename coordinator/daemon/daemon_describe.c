@@ -188,7 +188,11 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
     const char *restart = prober_restart_flaw(d->prober, service);
     char unlike[ERROR_TEXT_MAX];
 
-    if (restart != NULL)
+    if (d->file.broken) /* the mistake may quote the file, which a viewer must not read */
+        text_set(out, capacity_bytes,
+                 "%s would not start again: %s has a mistake or cannot be read (event=node_file_broken in its log)",
+                 daemon_name(d), d->config->allowed.file);
+    else if (restart != NULL)
         text_set(out, capacity_bytes, "after a restart, %s could not probe %s: %s", daemon_name(d), name, restart);
     else if (guard != NULL && guard->remark[0] != '\0')
         text_set(out, capacity_bytes, "%s at %s: %s", name, d->config->site, guard->remark);

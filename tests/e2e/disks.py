@@ -250,3 +250,24 @@ def a_secret_or_a_certificate_on_a_file_server_is_told_at_every_node(stage: Stag
     finally:
         program.communicate(timeout=10)
     lab.until(lambda: "file server" not in lab.node("site-c").ctl_text("status"), 30, "the end of that warning")
+
+
+@scenario(suite="on-call")
+def a_mistake_in_the_file_of_a_running_node_is_told_at_every_node(stage: Stage) -> None:
+    lab, node = stage.lab, stage.lab.node("site-b")
+    sound, mode = node.config_file.read_text(encoding="utf-8"), node.config_file.stat().st_mode
+
+    def await_warning(stands: bool) -> None:
+        lab.until(lambda: all(("b1 would not start again" in lab.node(site).ctl_text("status")) == stands for site in ("site-b", "site-c")),
+                  40, "the warning" if stands else "the end of the warning")
+
+    node.config_file.write_text(sound + "colour: red\n", encoding="utf-8")
+    await_warning(True)
+    node.await_log("colour", 0, 10)
+    stage.expect("colour" not in node.ctl_text("status"), "status does not quote the file")
+    node.config_file.write_text(sound, encoding="utf-8")
+    await_warning(False)
+    node.config_file.chmod(0)
+    await_warning(True)
+    node.config_file.chmod(mode)
+    await_warning(False)

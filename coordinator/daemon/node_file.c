@@ -1,0 +1,55 @@
+#include "daemon/node_file.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/memory.h"
+#include "config/config.h"
+#include "io/log.h"
+
+/* The time of the last change also moves with a new owner or mode. */
+static bool is_same(const struct stat *a, const struct stat *b)
+{
+    return a->st_dev == b->st_dev && a->st_ino == b->st_ino && a->st_size == b->st_size &&
+           a->st_ctim.tv_sec == b->st_ctim.tv_sec && a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
+}
+
+static void look(uv_work_t *work)
+{
+    struct node_file *file = work->data;
+    struct node_config *config;
+    struct stat now = { 0 };
+
+    if (stat(file->path, &now) == 0 && file->err.status == STATUS_OK && is_same(&now, &file->sound))
+        return;
+    config = memory_zeroed(sizeof *config);
+    file->err = ERROR_NONE;
+    if (config_load(config, file->path, NULL, &file->err) == STATUS_OK)
+        file->sound = now;
+    free(config);
+}
+
+static void on_looked(uv_work_t *work, int status)
+{
+    struct node_file *file = work->data;
+    bool broken = file->err.status != STATUS_OK;
+
+    ASSERT(status == 0); /* nobody cancels it */
+    if (broken && !file->broken)
+        log_event(LOG_LEVEL_WARNING, "node_file_broken", "error=%s fix=%s", file->err.text,
+                  "correct it before coordd or this host is restarted: coordctl config check shows each mistake");
+    else if (!broken && file->broken)
+        log_event(LOG_LEVEL_INFO, "node_file_mended", "file=%s", file->path);
+    file->broken = broken;
+    file->looking = false;
+}
+
+void node_file_follow(struct node_file *file, int64_t now_us)
+{
+    if (file->looking || now_us < file->due_us)
+        return;
+    file->due_us = now_us + NODE_FILE_LOOK_US;
+    file->looking = true;
+    file->work.data = file;
+    ASSERT(uv_queue_work(file->loop, &file->work, look, on_looked) == 0);
+}

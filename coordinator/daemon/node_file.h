@@ -1,0 +1,31 @@
+/* Tells whether coordd could start again from the node's file as it is now. The running node keeps what it has read at its start. But a tool that rolls a
+ * mistake out to every host would otherwise go unnoticed until the next reboot, which may be the disaster. Used on the loop only. */
+#ifndef COORD_DAEMON_NODE_FILE_H
+#define COORD_DAEMON_NODE_FILE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/stat.h>
+#include <uv.h>
+
+#include "base/status.h"
+
+#define NODE_FILE_LOOK_US (10 * INT64_C(1000000))
+
+/* The owner sets the first two members, and zeroes the rest. */
+struct node_file {
+    uv_loop_t *loop;  /* borrowed */
+    const char *path; /* borrowed */
+    bool broken;      /* it has a mistake, or cannot be read; the log says which */
+    int64_t due_us;
+    bool looking; /* the loop lives until that is done, and so must this struct */
+    uv_work_t work;
+    /* The worker's, while `looking`: */
+    struct stat sound; /* of the file that was last read without a mistake */
+    struct error err;
+};
+
+/* Call it often. Every NODE_FILE_LOOK_US it looks at the file in the thread pool, and reads it if it has changed or is broken. */
+void node_file_follow(struct node_file *file, int64_t now_us);
+
+#endif
