@@ -371,15 +371,66 @@ static void judge_unclosed(const struct state *s, const struct service *svc, sit
                 state_site_name(s, site), state_site_name(s, svc->primary));
 }
 
+/* The rival that status speaks of first: one that is open, else one of which nothing is known. SITE_NONE: there is no rival. */
+static site_id worst_rival(const struct state *s, const struct service *svc)
+{
+    site_id open = rival_open_besides(s, svc, SITE_NONE);
+
+    for (site_id site = 0; open == SITE_NONE && site < SITES_MAX; site++)
+        if (svc->views[site].rival && !service_site_heard(s, svc, site))
+            return site;
+    return open != SITE_NONE ? open : rival_besides(svc, SITE_NONE);
+}
+
+/* Appends " and NAME" for each rival but `named`. */
+static void add_other_rivals(const struct state *s, const struct service *svc, site_id named, char *out,
+                             size_t capacity_bytes)
+{
+    for (site_id site = 0; site < SITES_MAX; site++)
+        if (svc->views[site].rival && site != named)
+            text_add(out, capacity_bytes, " and %s", state_site_name(s, site));
+}
+
+/* The primary does not serve, and the node of `site`, the worst rival, is heard. A condition precedes its command, since long names may cut the text. */
+static void advise_choice(const struct state *s, const struct service *svc, site_id site, bool standby,
+                          struct api_judgement *out)
+{
+    const char *rival = state_site_name(s, site), *primary = state_site_name(s, svc->primary);
+
+    api_way_out(out,
+                "if %s has the writes that you need, keep PostgreSQL and coordd at %s off, and follow \"Breaking the "
+                "glass\" in docs/lease_guard.md; ",
+                rival, primary);
+    if (is_another_copy(service_own_opinion(s, svc, svc->primary)->obstacle)) {
+        text_add(out->way_out, sizeof out->way_out, "%s has an older copy or another database", primary);
+        return;
+    }
+    text_add(out->way_out, sizeof out->way_out, "else stop PostgreSQL at %s", rival);
+    add_other_rivals(s, svc, site, out->way_out, sizeof out->way_out);
+    text_add(out->way_out, sizeof out->way_out, " before you start or promote another");
+    if (standby)
+        text_add(
+            out->way_out, sizeof out->way_out,
+            "; then, only if %s has every write that you need (it may be an older copy): SELECT pg_promote() there",
+            primary);
+}
+
+static void advise_unheard(const struct state *s, const struct service *svc, site_id site, struct api_judgement *out)
+{
+    api_way_out(out, "start coordd at %s; if its server is lost for good, %sstart %s, or coordctl promote SITE -s %s",
+                state_site_name(s, site),
+                rival_besides(svc, site) != SITE_NONE ? "stop the others that you do not keep, and only then " : "",
+                state_site_name(s, svc->primary), svc->config.name);
+}
+
 bool api_judge_rival(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
-    site_id site = rival_besides(svc, SITE_NONE);
+    site_id site = worst_rival(s, svc);
     const char *rival = state_site_name(s, site), *primary = state_site_name(s, svc->primary);
     enum verdict verdict = svc->views[svc->primary].verdict;
     bool open = rival_is_open(s, svc, site), serves = lease_live(&svc->lease) && verdict == VERDICT_UP;
-    /* A promotion by hand is advised only beside a single rival, whose node is heard and does not find it open. */
-    bool contained = !open && service_site_heard(s, svc, site) && rival_besides(svc, site) == SITE_NONE;
-    bool standby = !serves && contained && api_primary_is_a_standby(s, svc);
+    /* A promotion by hand is advised only when each rival's node is heard, and does not find it open. */
+    bool standby = !serves && !open && service_site_heard(s, svc, site) && api_primary_is_a_standby(s, svc);
 
     if (site != SITE_NONE && (rival_may_be_forgotten(s, svc) || rival_is_orphaned(s, svc, site))) {
         judge_forgotten_move(s, svc, site, out);
@@ -398,6 +449,11 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
     api_say(out, API_CRITICAL, "%s %s writes without a lease, but the cluster's primary is %s, which is %s%s", rival,
             open ? "takes" : "may have taken", primary, standby ? "still a standby" : verdict_word(verdict),
             serves ? ": there may be two primaries" : "");
+    if (rival_besides(svc, site) != SITE_NONE) {
+        text_add(out->summary, sizeof out->summary, "; compare the servers at %s", rival);
+        add_other_rivals(s, svc, site, out->summary, sizeof out->summary);
+        text_add(out->summary, sizeof out->summary, ": each may have writes of its own");
+    }
     if (serves)
         api_way_out(
             out,
@@ -405,18 +461,10 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
             "and only then start it with lease_guard and without lease_guard.break_glass, because coord may make it a "
             "standby at once",
             rival);
-    else if (!service_site_heard(s, svc, site))
-        api_way_out(out, "start coordd at %s; if its server is lost for good, start %s, or coordctl promote SITE -s %s",
-                    rival, primary, svc->config.name);
+    else if (service_site_heard(s, svc, site))
+        advise_choice(s, svc, site, standby, out);
     else
-        api_way_out(
-            out,
-            "if %s has the writes that you need, keep PostgreSQL and coordd at %s off, and follow \"Breaking the "
-            "glass\" in docs/lease_guard.md; else stop PostgreSQL at %s before you start or promote another",
-            rival, primary, rival);
-    if (standby)
-        text_add(out->way_out, sizeof out->way_out, "; only to give its writes up, then SELECT pg_promote() at %s",
-                 primary);
+        advise_unheard(s, svc, site, out);
     return true;
 }
 

@@ -83,17 +83,67 @@ TEST_ON(no_server_is_to_be_promoted_by_hand_beside_one_that_takes_writes, struct
     assert_null(strstr(judge(k)->way_out, "pg_promote"));
 }
 
-TEST_ON(a_single_closed_rival_does_not_hide_that_the_primary_is_a_standby, struct core *k)
+static struct opinion *own_opinion(struct core *k, site_id site, node_id node)
+{
+    return &core_app(k)->views[site].opinions[state_member_slot(&k->state, node)];
+}
+
+/* Site-b is the primary, and a standby. Site-a is a closed rival. */
+static void leave_a_standby_beside_a_rival(struct core *k)
 {
     promote_b_and_lose_its_lease(k);
     assert_accepted(core_failed(k, STEP_CANARY, B) && core_heard(k, NODE_A, true), k);
     core_app(k)->views[A].rival = true;
-    assert_says(judge(k)->summary, "without a lease, but the cluster's primary is site-b, which is still a standby");
-    assert_says(judge(k)->way_out, "only to give its writes up, then SELECT pg_promote() at site-b");
+}
+
+static void add_a_second_rival(struct core *k)
+{
     core_app(k)->views[C].rival = true;
-    assert_null(strstr(judge(k)->way_out, "pg_promote"));
-    core_app(k)->views[C].rival = false;
+    core_app(k)->views[C].executor = NODE_C;
+}
+
+TEST_ON(a_closed_rival_does_not_hide_that_the_primary_is_a_standby, struct core *k)
+{
+    leave_a_standby_beside_a_rival(k);
+    assert_says(judge(k)->summary, "without a lease, but the cluster's primary is site-b, which is still a standby");
+    assert_says(judge(k)->way_out,
+                "only if site-b has every write that you need (it may be an older copy): SELECT pg_p");
     k->state.members[state_member_slot(&k->state, NODE_A)].heard = false;
     assert_says(judge(k)->way_out, "start coordd at site-a");
     assert_null(strstr(judge(k)->way_out, "pg_promote"));
+}
+
+TEST_ON(every_rival_is_to_be_stopped_before_a_promotion_by_hand, struct core *k)
+{
+    leave_a_standby_beside_a_rival(k);
+    add_a_second_rival(k);
+    assert_says(judge(k)->summary, "compare the servers at site-a and site-c");
+    assert_says(judge(k)->way_out, "stop PostgreSQL at site-a and site-c before");
+    assert_says(judge(k)->way_out, "pg_promote");
+}
+
+TEST_ON(a_closed_rival_does_not_hide_an_open_one, struct core *k)
+{
+    leave_a_standby_beside_a_rival(k);
+    add_a_second_rival(k);
+    own_opinion(k, C, NODE_C)->glass_timeline = 2;
+    assert_says(judge(k)->summary, "site-c takes writes without a lease");
+    assert_says(judge(k)->way_out, "stop PostgreSQL at site-c and site-a before");
+    assert_null(strstr(judge(k)->way_out, "pg_promote"));
+}
+
+TEST_ON(a_closed_rival_does_not_hide_one_whose_node_is_silent, struct core *k)
+{
+    leave_a_standby_beside_a_rival(k);
+    add_a_second_rival(k);
+    k->state.members[state_member_slot(&k->state, NODE_C)].heard = false;
+    assert_says(judge(k)->way_out, "start coordd at site-c; if its server is lost for good, stop the others");
+}
+
+TEST_ON(a_rival_is_not_to_be_given_up_for_an_older_copy, struct core *k)
+{
+    leave_a_standby_beside_a_rival(k);
+    own_opinion(k, B, NODE_B)->obstacle = OBSTACLE_LACKS;
+    assert_says(judge(k)->way_out, "site-b has an older copy");
+    assert_null(strstr(judge(k)->way_out, "stop PostgreSQL"));
 }
