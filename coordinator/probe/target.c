@@ -133,6 +133,15 @@ static void note_another_database(struct target *t, const struct service *svc, u
 static void look(struct target *t, enum look look, const struct state *s);
 
 /* The service may have been removed or have moved since the look began. */
+/* A server or a pooler has refused the login or the database, or we have refused its certificate. Any other error may well come from our own server. */
+static bool is_shut_out(const struct probe_result *result)
+{
+    const char *sqlstate = result->view.sqlstate;
+
+    return result->outcome == PROBE_NEUTRAL && result->view.reached &&
+           (sqlstate[0] == '\0' || strncmp(sqlstate, "28", 2) == 0 || text_has_word("3D000 08P01", sqlstate));
+}
+
 static void on_look(void *ctx, const struct probe_result *result)
 {
     struct target *t = ((struct looking *)ctx)->target;
@@ -175,7 +184,7 @@ static void on_look(void *ctx, const struct probe_result *result)
         t->open[LOOK_READ_FRESH] == 0)
         look(t, LOOK_READ_FRESH, state_of(t)); /* new connections count, and this turn has tried none */
     if (begun.look == LOOK_READ_PERSISTENT)
-        t->kept_shut_out = strncmp(result->view.sqlstate, "28", 2) == 0 || text_equal(result->view.sqlstate, "3D000");
+        t->kept_shut_out = is_shut_out(result);
     if (begun.look == LOOK_READ_PERSISTENT && ok) {
         t->read_no_canary = result->view.no_canary;
         t->setup = result->view.setup;

@@ -23,10 +23,10 @@ struct target {
     bool read_well;                   /* the last fresh read got a good answer */
     bool in_vain;                     /* the last fresh read at this address got no connection, or told nothing */
     bool read_nothing;                /* the last fresh read told nothing */
-    bool kept_shut_out;  /* at the last kept read, the server at this address refused the login or the database */
-    bool read_no_canary; /* the last read on the kept connection could not use the canary table */
-    bool wrote_nothing;  /* the last canary told nothing, and not for want of a lease */
-    struct postgres_setup setup; /* as of the last good read */
+    bool kept_shut_out;               /* at the last kept read, the login at this address was refused, by either side */
+    bool read_no_canary;              /* the last read on the kept connection could not use the canary table */
+    bool wrote_nothing;               /* the last canary told nothing, and not for want of a lease */
+    struct postgres_setup setup;      /* as of the last good read */
     struct sight sight;
     struct opinion reported;
     char trouble[ERROR_TEXT_MAX];     /* why there are no probes, as last logged; "": none */

@@ -111,13 +111,28 @@ TEST(a_name_that_has_moved_first_is_followed_when_only_a_proxy_is_left_at_the_ol
     run_until(has_moved, "probes at the new address");
 }
 
-TEST(a_name_that_has_moved_first_is_followed_when_a_stranger_refuses_the_login_at_the_old_address)
+static void leave_a_stranger_who_says(const char *sqlstate)
 {
     begin_with_a_name();
     lead_the_name_to_another_server();
     outcome_here = PROBE_NEUTRAL;
-    text_set(here.sqlstate, sizeof here.sqlstate, "28P01");
+    text_set(here.sqlstate, sizeof here.sqlstate, "%s", sqlstate);
     run_until(has_moved, "probes at the new address");
+}
+
+TEST(a_name_that_has_moved_first_is_followed_when_a_stranger_refuses_the_login_at_the_old_address)
+{
+    leave_a_stranger_who_says("28P01");
+}
+
+TEST(a_name_that_has_moved_first_is_followed_when_a_pooler_refuses_the_login_at_the_old_address)
+{
+    leave_a_stranger_who_says("08P01");
+}
+
+TEST(a_name_that_has_moved_first_is_followed_when_the_old_address_shows_another_certificate)
+{
+    leave_a_stranger_who_says("");
 }
 
 TEST(a_name_that_leads_to_another_server_is_told_and_one_bad_look_does_not_follow_it)
@@ -137,17 +152,28 @@ TEST(a_name_that_leads_to_another_server_is_told_and_one_bad_look_does_not_follo
     assert_true(serves());
 }
 
-TEST(a_server_that_is_full_is_not_left_for_a_wrong_name)
+static void stay_in_spite_of(const char *sqlstate, bool reached)
 {
     begin_with_a_name();
     lead_the_name_to_another_server();
     outcome_here = PROBE_NEUTRAL;
-    text_set(here.sqlstate, sizeof here.sqlstate, "53300");
+    text_set(here.sqlstate, sizeof here.sqlstate, "%s", sqlstate);
+    here.reached = reached;
     for (uint64_t end_ms = uv_now(&w->loop) + 4500; uv_now(&w->loop) < end_ms;) { /* two lookups */
         (void)uv_run(&w->loop, UV_RUN_ONCE);
         assert_true(serves());
     }
     assert_says(book.text, " 192.0.2.1\n");
+}
+
+TEST(a_server_that_is_full_is_not_left_for_a_wrong_name)
+{
+    stay_in_spite_of("53300", true);
+}
+
+TEST(a_server_is_not_left_for_a_wrong_name_when_this_host_has_no_socket)
+{
+    stay_in_spite_of("", false);
 }
 
 TEST(a_name_that_is_deleted_is_told_but_not_at_the_first_failed_lookup)
