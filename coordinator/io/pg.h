@@ -48,11 +48,12 @@ struct pg *pg_create(uv_loop_t *loop);
  * it would keep that session for two hours, and a link that comes and goes would use up max_connections within minutes.
  * So would statements that we gave up while they wait for a lock, unless the server checks that we are still there.
  * With that search path no user's function, operator or table can replace one that our statements use; pg_temp is named, or it would come first.
- * SQL_ASCII converts nothing: a conversion that fails would replace a setting's value, or the code of an error, with an error of its own. */
+ * SQL_ASCII converts nothing: a conversion that fails would replace a setting's value, or the code of an error, with an error of its own.
+ * A server that discourages some plan (enable_seqscan = off) would compile every probe, which takes half a second. pg_quote() writes a backslash before a quote. */
 #define PG_OWN_OPTIONS                                                                                                 \
     "-c default_transaction_isolation=read\\ committed -c statement_timeout=0 -c idle_session_timeout=0"               \
     " -c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=5"                                 \
-    " -c client_connection_check_interval=1000"                                                                        \
+    " -c client_connection_check_interval=1000 -c jit=off -c backslash_quote=on"                                       \
     " -c search_path=pg_catalog,pg_temp -c client_encoding=SQL_ASCII -c standard_conforming_strings=on"
 /* An SQL condition: those options have reached the server. A pooler may drop them. */
 #define PG_IS_DIRECT_SQL "(SELECT source = 'client' FROM pg_catalog.pg_settings WHERE name = 'search_path')"

@@ -115,6 +115,17 @@ TEST(the_servers_texts_come_as_they_are)
     destroy_pg(pg);
 }
 
+TEST(no_statement_is_compiled_whatever_the_planner_expects)
+{
+    struct pg *pg = pg_create(&loop);
+    char conninfo[sizeof server.tcp_conninfo + 60];
+
+    (void)snprintf(conninfo, sizeof conninfo, "%s options='-c jit=on -c jit_above_cost=0'", server.tcp_conninfo);
+    (void)connect_to(pg, conninfo, PATIENCE_MS, STATUS_OK);
+    assert_string_equal(query(pg, "SHOW jit", NULL, 0, STATUS_OK).first, "off");
+    destroy_pg(pg);
+}
+
 /* The server reads nothing at first, so most of the statement stays in libpq when the call returns. */
 TEST(a_statement_that_does_not_fit_into_the_socket_is_sent_in_parts)
 {
