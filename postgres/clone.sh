@@ -93,7 +93,7 @@ watch_room() {
 prepare() {
     local needs has pid link
     [ ${#home} -le 89 ] || fail "$home is too long for the path of a socket: give drill_dir at most 89 characters"
-    pid=$(at_standby "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'") ||
+    pid=$(at_standby "SELECT pid FROM pg_stat_get_activity(NULL) WHERE backend_type = 'checkpointer'") ||
         fail "the standby does not answer at conninfo: start it, or see its log"
     [[ ! -O /proc/$pid || -G /proc/$pid ]] || fail "the server runs with another group than coordd: on Debian, run chgrp $(id -gn) $data and restart the server"
     [ "/proc/$pid/cwd" -ef "$data" ] ||

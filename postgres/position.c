@@ -10,26 +10,31 @@
 /* Each source of the timeline can only lag, never lead: the control file changes at the next checkpoint or restartpoint, the receiver's
  * is gone with the receiver, and a segment of the position's own number under a newer timeline exists only where that timeline was
  * followed. So the greatest is taken. (pg_walfile_name works on a primary only.) A position at the very start of a segment belongs to the
- * one before: hence minus one. */
-const char *const position_sql =
-    "WITH l AS (SELECT pg_is_in_recovery() AS r, pg_last_wal_receive_lsn() AS received,"
-    " pg_last_wal_replay_lsn() AS replayed,"
-    " CASE WHEN pg_is_in_recovery() THEN NULL ELSE pg_current_wal_lsn() END AS current,"
-    " (SELECT setting::numeric FROM pg_settings WHERE name = 'wal_segment_size') AS segment),"
-    " p AS (SELECT *, coalesce(current, greatest(received, replayed)) AS held FROM l),"
-    " n AS (SELECT *, greatest(held - '0/0'::pg_lsn - 1, 0) AS last FROM p)"
-    " SELECT r, held - '0/0'::pg_lsn, replayed - '0/0'::pg_lsn,"
-    " (SELECT max(left(f.name, 8)) FROM pg_ls_waldir() f WHERE f.name ~ '^[0-9A-F]{24}$' AND"
-    "  right(f.name, 16) = upper(lpad(to_hex(div(last, 4294967296)::bigint), 8, '0') ||"
-    "  lpad(to_hex(div(mod(last, 4294967296), segment)::bigint), 8, '0'))),"
-    " CASE WHEN r THEN NULL ELSE left(pg_walfile_name(current), 8) END,"
-    " (SELECT received_tli FROM pg_stat_wal_receiver),"
-    " (SELECT timeline_id FROM pg_control_checkpoint()),"
-    " (SELECT min_recovery_end_timeline FROM pg_control_recovery()),"
-    " EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver'),"
-    " coalesce((SELECT status = 'streaming' FROM pg_stat_wal_receiver), false),"
-    " current_setting('lease_guard.held', true)"
-    " FROM n";
+ * one before: hence minus one.
+ * Here and elsewhere coord calls the function behind pg_stat_activity, since guides to hardening revoke that view. */
+#define POSITION_SQL                                                                                                   \
+    "WITH l AS (SELECT pg_is_in_recovery() AS r, pg_last_wal_receive_lsn() AS received,"                               \
+    " pg_last_wal_replay_lsn() AS replayed,"                                                                           \
+    " CASE WHEN pg_is_in_recovery() THEN NULL ELSE pg_current_wal_lsn() END AS current,"                               \
+    " (SELECT setting::numeric FROM pg_settings WHERE name = 'wal_segment_size') AS segment),"                         \
+    " p AS (SELECT *, coalesce(current, greatest(received, replayed)) AS held FROM l),"                                \
+    " n AS (SELECT *, greatest(held - '0/0'::pg_lsn - 1, 0) AS last FROM p)"                                           \
+    " SELECT r, held - '0/0'::pg_lsn, replayed - '0/0'::pg_lsn,"                                                       \
+    " (SELECT max(left(f.name, 8)) FROM pg_ls_waldir() f WHERE f.name ~ '^[0-9A-F]{24}$' AND"                          \
+    "  right(f.name, 16) = upper(lpad(to_hex(div(last, 4294967296)::bigint), 8, '0') ||"                               \
+    "  lpad(to_hex(div(mod(last, 4294967296), segment)::bigint), 8, '0'))),"                                           \
+    " CASE WHEN r THEN NULL ELSE left(pg_walfile_name(current), 8) END,"                                               \
+    " (SELECT received_tli FROM pg_stat_wal_receiver),"                                                                \
+    " (SELECT timeline_id FROM pg_control_checkpoint()),"                                                              \
+    " (SELECT min_recovery_end_timeline FROM pg_control_recovery()),"                                                  \
+    " EXISTS (SELECT 1 FROM pg_stat_get_activity(NULL) WHERE backend_type = 'walreceiver'),"                           \
+    " coalesce((SELECT status = 'streaming' FROM pg_stat_wal_receiver), false),"                                       \
+    " current_setting('lease_guard.held', true)"                                                                       \
+    " FROM n"
+
+const char *const position_sql = POSITION_SQL;
+/* PostgreSQL checks the rights before it fetches the first row. */
+const char *const position_rights_sql = POSITION_SQL " LIMIT 0";
 
 enum column {
     IN_RECOVERY,

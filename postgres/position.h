@@ -23,5 +23,7 @@ struct session *position_await_begin(struct session_request request, uint64_t ls
  * STATUS_CORRUPT. */
 extern const char *const position_sql;
 enum status position_read(struct session *s);
+/* Gives no row, and fails if the role lacks a right that position_sql needs. */
+extern const char *const position_rights_sql;
 
 #endif

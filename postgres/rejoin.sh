@@ -138,7 +138,7 @@ try_logins() {
         'pg_read_binary_file(text)', 'pg_read_binary_file(text, bigint, bigint, boolean)']) f" 2>&1) || fail "no login to its database postgres: $(cause "$answer")"
     [ "${answer##*$'\n'}" = t ] || fail "the role may not read files for pg_rewind: repeat that GRANT of setup.sql at the primary"
     # Nothing ends a backend that waits for a volume, so each trial would leave one more.
-    answer=$(at_primary "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND query ~ 'pg_ls_dir..pg_tblspc' AND query_start < now() - interval '5 s'" 2>/dev/null) || exit 75
+    answer=$(at_primary "SELECT count(*) FROM pg_stat_get_activity(NULL) WHERE state = 'active' AND query ~ 'pg_ls_dir..pg_tblspc' AND query_start < now() - interval '5 s'" 2>/dev/null) || exit 75
     [ "$answer" = 0 ] || fail "a volume of that server may hang: an earlier look at its files has not ended"
     try_files
     try_tablespaces
@@ -801,7 +801,7 @@ streamed_timeline() {
 # Prints the standby's answer, or nothing if it gives none. Another server's answer would have the old directory deleted before its copy streams.
 at_standby() {
     local pid answer
-    { read -r pid && read -r answer; } < <(ask -F ' ' -d "$local" -c "SELECT max(pid) FROM pg_stat_activity WHERE backend_type = 'checkpointer'" -c "$1" 2>/dev/null) || true
+    { read -r pid && read -r answer; } < <(ask -F ' ' -d "$local" -c "SELECT max(pid) FROM pg_stat_get_activity(NULL) WHERE backend_type = 'checkpointer'" -c "$1" 2>/dev/null) || true
     [ -n "$pid" ] || return 0
     [[ ! -O /proc/$pid || -G /proc/$pid ]] || fail "the server runs with another group than coordd: on Debian, run chgrp $(id -gn) $data and restart the server"
     [ "/proc/$pid/cwd" -ef "$data" ] || fail "conninfo leads to another server than the one in data_dir: correct it under local:, and restart coordd"
@@ -829,7 +829,7 @@ start_server() {
     "$bin/pg_ctl" status -D "$data" >/dev/null || "${start[@]}" 8<&- 9>&- >&2 || "$bin/pg_ctl" status -D "$data" >/dev/null || { check_limits; exit 1; }
 }
 
-replay_waits_for() { at_standby "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'"; }
+replay_waits_for() { at_standby "SELECT wait_event FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup'"; }
 
 # True when the server runs and for 20 s neither streams nor replays. 2 s are enough once it has replayed past the end of its timeline and finds no more WAL:
 # writes may be waiting for it. A standby that follows through a slow archive is past that end, too.

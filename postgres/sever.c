@@ -59,11 +59,11 @@ enum look_column { IN_RECOVERY, CONNINFO, INTERVAL, SEES_RECEIVER, SLOT, CONNINF
 #define GONE_REST_SQL SESSION_BACKLOG_SQL ", current_setting('primary_conninfo') <> ''"
 enum gone_column { IS_GONE, BACKLOG, STILL_SET };
 static const char gone_sql[] =
-    "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver'), " GONE_REST_SQL;
+    "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_get_activity(NULL) WHERE backend_type = 'walreceiver'), " GONE_REST_SQL;
 /* A standby that has just started asks for no receiver, and does not know what it holds, until it has replayed its own WAL. This waits for that too,
  * unless a person or a restore_command holds the replay up. */
 static const char gone_and_replayed_sql[] =
-    "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver' OR"
+    "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_get_activity(NULL) WHERE backend_type = 'walreceiver' OR"
     " (backend_type = 'startup' AND pg_last_wal_receive_lsn() IS NULL AND coalesce(wait_event, '') NOT IN"
     " ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryPause', 'RecoveryApplyDelay', "
     "'RestoreCommand'))), " GONE_REST_SQL;

@@ -10,7 +10,7 @@
 
 /* How far the standby is, and how far its sender was. A promotion passes over recovery_min_apply_delay, so a standby that waits for nothing else only has to receive. */
 static const char question[] = "SELECT greatest(pg_last_wal_replay_lsn(),"
-                               " (SELECT pg_last_wal_receive_lsn() FROM pg_stat_activity WHERE wait_event = "
+                               " (SELECT pg_last_wal_receive_lsn() FROM pg_stat_get_activity(NULL) WHERE wait_event = "
                                "'RecoveryApplyDelay')) - '0/0'::pg_lsn,"
                                " (SELECT latest_end_lsn FROM pg_stat_wal_receiver) - '0/0'::pg_lsn";
 

@@ -7,6 +7,7 @@
 #include "io/clock.h"
 #include "io/log.h"
 #include "io/pg.h"
+#include "postgres/position.h"
 #include "postgres/promote.h"
 #include "postgres/standby_names.h"
 #include "postgres/upkeep.h"
@@ -61,10 +62,25 @@ static void on_flaw(void *ctx, const struct pg_result *result, const struct erro
         end_test(guard, err);
 }
 
-static void on_remark(void *ctx, const struct pg_result *result, const struct error *err)
+/* Rights that everybody has until somebody revokes them. */
+static void on_position_rights(void *ctx, const struct pg_result *result, const struct error *err)
 {
     struct daemon_guard *guard = ctx;
     const char *slot = guard->login_slot;
+
+    if (err == NULL) {
+        pg_query_begin(guard->login, promote_flaw_sql, &slot, 1, LOGIN_TIMEOUT_MS, on_flaw, guard);
+        return;
+    }
+    if (text_equal(result->sqlstate, PG_NO_PRIVILEGE))
+        text_set(guard->flaw, sizeof guard->flaw, "%s; grant that to coord_local at the primary, in coord's database",
+                 err->text);
+    end_test(guard, err);
+}
+
+static void on_remark(void *ctx, const struct pg_result *result, const struct error *err)
+{
+    struct daemon_guard *guard = ctx;
 
     if (err != NULL && (err->status != STATUS_FAILED || !text_equal(result->sqlstate, PG_NO_PRIVILEGE))) {
         end_test(guard, err);
@@ -75,7 +91,7 @@ static void on_remark(void *ctx, const struct pg_result *result, const struct er
     else
         text_set(guard->remark, sizeof guard->remark, "coordd lacks a right (GRANT pg_monitor TO coord): %s",
                  err->text);
-    pg_query_begin(guard->login, promote_flaw_sql, &slot, 1, LOGIN_TIMEOUT_MS, on_flaw, guard);
+    pg_query_begin(guard->login, position_rights_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_position_rights, guard);
 }
 
 /* If a query fails, the previous findings are kept, as after a busy server has refused the login. */

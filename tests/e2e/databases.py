@@ -218,3 +218,21 @@ def a_variable_of_libpq_does_not_lead_a_node_from_its_own_server_to_another(stag
     lab.with_nothing_under_way(lab.a.kill)
     stage.moved()
     stage.counts(lost=0)
+
+
+@scenario(suite="on-call", restarts=True, rejoins=True)
+def a_hardened_database_moves_and_a_right_that_it_would_lack_is_told(stage: Stage) -> None:
+    lab, primary = stage.lab, stage.lab.server("site-a")
+    primary.execute("ALTER DATABASE coord SET enable_seqscan = off")
+    for database in ("coord", "postgres"):
+        primary.execute("REVOKE ALL ON pg_stat_activity FROM PUBLIC", database)
+    primary.execute("REVOKE EXECUTE ON FUNCTION pg_control_recovery FROM PUBLIC", "coord")
+    lab.until(lambda: "pg_control_recovery [42501]; grant that" in lab.node("site-b").service()["summary"], 60, "a warning")
+    primary.execute("GRANT EXECUTE ON FUNCTION pg_control_recovery TO coord_local", "coord")
+    lab.until(lambda: lab.node("site-c").service()["health"] == "ok", 60, "the end of the warning")
+    lab.with_nothing_under_way(lab.a.kill)
+    stage.moved()
+    primary.start()
+    lab.node("site-a").start()
+    await_whole(stage)
+    stage.counts(lost=0)

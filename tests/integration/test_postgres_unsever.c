@@ -73,6 +73,21 @@ TEST(a_value_of_alter_system_goes_back_there)
     pg_server_await(&altered, "SHOW wal_retrieve_retry_interval", "3s");
 }
 
+TEST(a_hardened_server_is_severed_and_led_back)
+{
+    static struct pg_server hard;
+    char before[1000];
+
+    (void)pg_server_sql(&primary,
+                        "REVOKE ALL ON pg_stat_activity FROM PUBLIC; ALTER DATABASE coord SET backslash_quote = off");
+    pg_server_create_standby(&hard, "hard", &primary);
+    text_set(before, sizeof before, "%s", pg_server_sql(&hard, "SHOW primary_conninfo"));
+    assert_says(before, "'");
+    sever(&hard);
+    unsever(&hard);
+    pg_server_await(&hard, "SHOW primary_conninfo", before);
+}
+
 static int create(void **state)
 {
     (void)state;
