@@ -123,7 +123,7 @@ const struct runbook *api_runbook_named(const struct api_call *c);
 
 /* api_judge.c: how a service is doing, for a person: health word, one line, and the command that helps ("" when none is needed). */
 enum api_health { API_OK, API_WARNING, API_CRITICAL };
-#define API_WAY_OUT_MAX_BYTES 400
+#define API_WAY_OUT_MAX_BYTES 600 /* the longest names five rivals */
 struct api_judgement {
     enum api_health health;
     char summary[480];

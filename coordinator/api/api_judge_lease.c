@@ -391,7 +391,7 @@ static void add_other_rivals(const struct state *s, const struct service *svc, s
             text_add(out, capacity_bytes, " and %s", state_site_name(s, site));
 }
 
-/* The primary does not serve, and the node of `site`, the worst rival, is heard. A condition precedes its command, since long names may cut the text. */
+/* The primary does not serve, and the node of `site`, the worst rival, is heard. */
 static void advise_choice(const struct state *s, const struct service *svc, site_id site, bool standby,
                           struct api_judgement *out)
 {
