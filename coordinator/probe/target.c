@@ -132,7 +132,6 @@ static void note_another_database(struct target *t, const struct service *svc, u
 
 static void look(struct target *t, enum look look, const struct state *s);
 
-/* The service may have been removed or have moved since the look began. */
 /* A server or a pooler has refused the login or the database, or we have refused its certificate. Any other error may well come from our own server. */
 static bool is_shut_out(const struct probe_result *result)
 {
@@ -142,6 +141,7 @@ static bool is_shut_out(const struct probe_result *result)
            (sqlstate[0] == '\0' || strncmp(sqlstate, "28", 2) == 0 || text_has_word("3D000 08P01", sqlstate));
 }
 
+/* The service may have been removed or have moved since the look began. */
 static void on_look(void *ctx, const struct probe_result *result)
 {
     struct target *t = ((struct looking *)ctx)->target;
