@@ -19,7 +19,7 @@
 #include "io/clock.h"
 #include "io/log.h"
 
-#define CLOSING_US_MAX INT64_C(2000000) /* a program has one second between SIGTERM and SIGKILL */
+#define CLOSING_MS_MAX 2000 /* a program has one second between SIGTERM and SIGKILL */
 
 static void on_fatal(void *ctx, const char *reason)
 {
@@ -69,8 +69,10 @@ static int exit_code_of(const struct daemon *d)
 }
 
 /* No lease is renewed any more, so a program that cannot be killed must not hold a restart up. Its supervisor goes on trying without us. */
-static void cut_stop_short(const struct daemon *d)
+static void cut_stop_short(uv_timer_t *limit)
 {
+    const struct daemon *d = limit->data;
+
     log_event(LOG_LEVEL_WARNING, "stop_cut_short", "node=%s reason=%s", daemon_name(d),
               "a program or the disk has not finished in time; such a program may still run");
     _exit(exit_code_of(d));
@@ -87,8 +89,6 @@ static void on_check(uv_check_t *check)
     node_tick(&d->node);
     if (!d->closing)
         end_when_due(d);
-    else if (clock_now_us() - d->closing_us > CLOSING_US_MAX)
-        cut_stop_short(d);
 }
 
 /* With the slower timing of its own file, a node would count as silent between two beats. */
@@ -309,6 +309,11 @@ static void close_now(struct daemon *d)
 {
     d->closing = true;
     d->closing_us = clock_now_us();
+    /* It outlives every other handle without keeping the loop alive, so it also ends a wait for a thread that hangs in a file. */
+    d->stop_limit.data = d;
+    ASSERT(uv_timer_init(&d->loop, &d->stop_limit) == 0);
+    ASSERT(uv_timer_start(&d->stop_limit, cut_stop_short, CLOSING_MS_MAX, 0) == 0);
+    uv_unref((uv_handle_t *)&d->stop_limit);
     node_close(&d->node);
     step_close(d);
 }
@@ -534,6 +539,8 @@ static struct daemon *daemon_create(const struct node_config *config)
 
 static void daemon_free(struct daemon *d)
 {
+    uv_close((uv_handle_t *)&d->stop_limit, NULL);
+    (void)uv_run(&d->loop, UV_RUN_DEFAULT);
     node_uv_destroy(d->closing_raft);
     node_free(&d->node);
     tls_context_destroy(d->tls);

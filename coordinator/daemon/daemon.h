@@ -159,7 +159,8 @@ struct daemon {
     bool directory_lost;   /* DAEMON_EXIT_DIRECTORY */
     bool removed;          /* DAEMON_EXIT_REMOVED, once it has closed */
     bool closing;
-    int64_t closing_us; /* since when */
+    int64_t closing_us;    /* since when */
+    uv_timer_t stop_limit; /* runs from then on */
     int handles_open;
 };
 

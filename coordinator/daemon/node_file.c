@@ -1,6 +1,8 @@
 #include "daemon/node_file.h"
 
+#include <malloc.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/memory.h"
@@ -19,14 +21,16 @@ static void look(uv_work_t *work)
     struct node_file *file = work->data;
     struct node_config *config;
     struct stat now = { 0 };
+    bool unread = strstr(file->err.text, "cannot be read") != NULL; /* the cause may lie outside the file */
 
-    if (stat(file->path, &now) == 0 && file->err.status == STATUS_OK && is_same(&now, &file->sound))
+    if (stat(file->path, &now) == 0 && !unread && is_same(&now, &file->seen))
         return;
     config = memory_zeroed(sizeof *config);
     file->err = ERROR_NONE;
-    if (config_load(config, file->path, NULL, &file->err) == STATUS_OK)
-        file->sound = now;
+    file->seen = now;
+    (void)config_load(config, file->path, NULL, &file->err);
     free(config);
+    (void)malloc_trim(0); /* this thread's heap would keep what the parser has used */
 }
 
 static void on_looked(uv_work_t *work, int status)

@@ -21,11 +21,11 @@ struct node_file {
     bool looking; /* the loop lives until that is done, and so must this struct */
     uv_work_t work;
     /* The worker's, while `looking`: */
-    struct stat sound; /* of the file that was last read without a mistake */
+    struct stat seen; /* of the file that `err` is about */
     struct error err;
 };
 
-/* Call it often. Every NODE_FILE_LOOK_US it looks at the file in the thread pool, and reads it if it has changed or is broken. */
+/* Call it often. Every NODE_FILE_LOOK_US it looks at the file in the thread pool, and reads it if it has changed or could not be read. */
 void node_file_follow(struct node_file *file, int64_t now_us);
 
 #endif

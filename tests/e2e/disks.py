@@ -2,6 +2,7 @@
 And volumes that hang beside a database."""
 from __future__ import annotations
 
+import os
 import random
 import re
 import shutil
@@ -271,3 +272,22 @@ def a_mistake_in_the_file_of_a_running_node_is_told_at_every_node(stage: Stage) 
     await_warning(True)
     node.config_file.chmod(mode)
     await_warning(False)
+
+
+@scenario(suite="on-call")
+def a_node_whose_file_hangs_still_ends_on_sigterm(stage: Stage) -> None:
+    lab, node, volume = stage.lab, stage.lab.node("site-b"), stage.lab.work / "volume"
+    aside = node.config_file.rename(node.directory / "node.aside")
+    program = disk.mount_faultfs(lab.build / "tests/faultfs", volume)
+    try:
+        node.config_file.symlink_to(volume / "node.yaml")
+        program.send_signal(signal.SIGSTOP)
+        time.sleep(13)  # a look at the file has begun by now
+        os.kill(node.child.pid, signal.SIGTERM)
+        node.await_log("event=stop_cut_short", 0, 15)
+    finally:
+        program.send_signal(signal.SIGCONT)
+        aside.replace(node.config_file)
+        program.communicate(timeout=10)
+    stage.expect(node.exit_code(15) == 0, "it has ended in order")
+    node.start()

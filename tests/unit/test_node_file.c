@@ -1,5 +1,6 @@
 /* A running node notices that it could not start again from its file. */
 #include <stdio.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/text.h"
@@ -91,6 +92,18 @@ TEST_ON(a_mistake_made_while_the_node_started_is_found, struct place *p)
 {
     write_sample_and(p, "colour: red\n");
     assert_true(is_broken_after(p, 0));
+}
+
+TEST_ON(a_want_of_descriptors_does_not_stand_as_a_mistake, struct place *p)
+{
+    struct rlimit files;
+
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &files), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, files.rlim_max }), 0);
+    (void)is_broken_after(p, 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &files), 0);
+    assert_says(p->warning, "Too many open files");
+    assert_false(is_broken_after(p, NODE_FILE_LOOK_US));
 }
 
 /* As when its folder was closed for a while. */
