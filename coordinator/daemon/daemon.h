@@ -76,7 +76,8 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     bool login_own;                  /* the last such check has found it there */
     int64_t login_due_us;            /* when the next test is due */
     unsigned login_failures;         /* tests in a row that did not get in */
-    unsigned query_timeouts;         /* tests in a row that got in, and then no answer */
+    unsigned query_failures;         /* tests in a row that got in, and then an error or no answer */
+    unsigned remark_failures;        /* likewise, of the query for `remark`, after which the test goes on */
     bool login_unreached;            /* the last login found no server; unlike login_found, any answer ends this */
     enum obstacle login_found;       /* by the last test that came to an end */
     char no_login[ERROR_TEXT_MAX];   /* why the login is refused; "": it works, as far as is known */

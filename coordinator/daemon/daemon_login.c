@@ -26,13 +26,17 @@ static const char *flaw_in(const struct pg_result *result)
     return result->row_count == 1 && result->cells[0][0] != NULL ? result->cells[0][0] : "";
 }
 
-/* What holds these queries up, usually a lock on a catalog, would hold up a promotion too. */
+/* What holds these queries up or breaks them would do the same to a promotion. `err` is NULL also after an error that the caller has explained. */
 static void end_test(struct daemon_guard *guard, const struct error *err)
 {
-    guard->query_timeouts = err != NULL && err->status == STATUS_TIMED_OUT ? guard->query_timeouts + 1 : 0;
-    if (guard->query_timeouts >= LOGIN_FAILURES)
-        text_set(guard->flaw, sizeof guard->flaw,
-                 "coordd's queries get no answer in time; look for a lock on a catalog in pg_locks");
+    guard->query_failures = err != NULL ? guard->query_failures + 1 : 0;
+    if (err != NULL && guard->query_failures >= LOGIN_FAILURES) {
+        if (err->status == STATUS_TIMED_OUT)
+            text_set(guard->flaw, sizeof guard->flaw,
+                     "coordd's queries get no answer in time; look for a lock on a catalog in pg_locks");
+        else
+            text_set(guard->flaw, sizeof guard->flaw, "coordd's queries fail: %s", err->text);
+    }
     pg_close(guard->login);
 }
 
@@ -49,6 +53,7 @@ static void on_names_flaw(void *ctx, const struct pg_result *result, const struc
 static void on_flaw(void *ctx, const struct pg_result *result, const struct error *err)
 {
     struct daemon_guard *guard = ctx;
+    const struct error *unexplained = NULL;
 
     if (err == NULL)
         text_set(guard->flaw, sizeof guard->flaw, "%s", flaw_in(result));
@@ -56,10 +61,12 @@ static void on_flaw(void *ctx, const struct pg_result *result, const struct erro
         text_set(guard->flaw, sizeof guard->flaw, "%s; repeat the GRANTs of setup.sql at the primary", err->text);
     else if (text_equal(result->sqlstate, PROMOTE_NO_LOCALE))
         text_set(guard->flaw, sizeof guard->flaw, PROMOTE_NO_LOCALE_FORMAT, TEXT_SHORT(err->text, 120));
+    else
+        unexplained = err;
     if (err == NULL && guard->login_slot[0] != '\0')
         pg_query_begin(guard->login, standby_names_flaw_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_names_flaw, guard);
     else
-        end_test(guard, err);
+        end_test(guard, unexplained);
 }
 
 /* Rights that everybody has until somebody revokes them. */
@@ -70,26 +77,31 @@ static void on_position_rights(void *ctx, const struct pg_result *result, const 
 
     if (err == NULL) {
         pg_query_begin(guard->login, promote_flaw_sql, &slot, 1, LOGIN_TIMEOUT_MS, on_flaw, guard);
-        return;
-    }
-    if (text_equal(result->sqlstate, PG_NO_PRIVILEGE))
+    } else if (text_equal(result->sqlstate, PG_NO_PRIVILEGE)) {
         text_set(guard->flaw, sizeof guard->flaw, "%s; grant that to coord_local at the primary, in coord's database",
                  err->text);
-    end_test(guard, err);
+        end_test(guard, NULL);
+    } else {
+        end_test(guard, err);
+    }
 }
 
 static void on_remark(void *ctx, const struct pg_result *result, const struct error *err)
 {
     struct daemon_guard *guard = ctx;
 
-    if (err != NULL && (err->status != STATUS_FAILED || !text_equal(result->sqlstate, PG_NO_PRIVILEGE))) {
+    if (err != NULL && err->status != STATUS_FAILED) { /* the connection is gone */
         end_test(guard, err);
         return;
     }
+    guard->remark_failures = err != NULL ? guard->remark_failures + 1 : 0;
     if (err == NULL)
         text_set(guard->remark, sizeof guard->remark, "%s", flaw_in(result));
-    else
+    else if (text_equal(result->sqlstate, PG_NO_PRIVILEGE))
         text_set(guard->remark, sizeof guard->remark, "coordd lacks a right (GRANT pg_monitor TO coord): %s",
+                 err->text);
+    else if (guard->remark_failures >= LOGIN_FAILURES)
+        text_set(guard->remark, sizeof guard->remark, "coordd cannot check its slots, vacuum and archive: %s",
                  err->text);
     pg_query_begin(guard->login, position_rights_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_position_rights, guard);
 }

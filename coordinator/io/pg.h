@@ -53,7 +53,7 @@ struct pg *pg_create(uv_loop_t *loop);
 #define PG_OWN_OPTIONS                                                                                                 \
     "-c default_transaction_isolation=read\\ committed -c statement_timeout=0 -c idle_session_timeout=0"               \
     " -c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=5"                                 \
-    " -c client_connection_check_interval=1000 -c jit=off -c backslash_quote=on"                                       \
+    " -c client_connection_check_interval=1000 -c jit=off -c backslash_quote=on -c exit_on_error=off"                  \
     " -c search_path=pg_catalog,pg_temp -c client_encoding=SQL_ASCII -c standard_conforming_strings=on"
 /* An SQL condition: those options have reached the server. A pooler may drop them. */
 #define PG_IS_DIRECT_SQL "(SELECT source = 'client' FROM pg_catalog.pg_settings WHERE name = 'search_path')"

@@ -20,3 +20,28 @@ TEST(only_the_second_failed_look_in_a_row_warns_that_a_server_could_not_be_fence
         assert_string_equal(guard.unfenceable, "");
     }
 }
+
+TEST(an_error_that_nobody_has_foreseen_is_a_warning_when_it_comes_twice_in_a_row)
+{
+    static struct daemon_guard guard;
+    static struct pg_result failed = { .sqlstate = "53400" }, denied = { .sqlstate = PG_NO_PRIVILEGE }, nothing;
+    struct error err = ERROR_NONE;
+    uv_loop_t loop;
+
+    assert_int_equal(uv_loop_init(&loop), 0);
+    guard.login = pg_create(&loop);
+    (void)error_set(&err, STATUS_FAILED, "temporary file size exceeds temp_file_limit");
+    on_rights(&guard, &failed, &err);
+    assert_string_equal(guard.flaw, "");
+    on_flaw(&guard, &failed, &err);
+    assert_says(guard.flaw, "coordd's queries fail: temporary file size");
+    on_flaw(&guard, &nothing, NULL);
+    on_position_rights(&guard, &failed, &err);
+    assert_string_equal(guard.flaw, "");
+    on_flaw(&guard, &denied, &err); /* the better explanation stands */
+    on_flaw(&guard, &denied, &err);
+    assert_says(guard.flaw, "GRANT");
+    pg_destroy(guard.login, NULL, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
