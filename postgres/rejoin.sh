@@ -41,6 +41,10 @@ options+=' -c client_connection_check_interval=1000' # else each trial that is k
 options+=' -c jit=off' # the planner expects a thousand files in each folder, and compiling try_files then takes so long that it looks like a hung volume
 ask() { PGOPTIONS=$options "$bin/psql" -XAtq "$@"; }
 at_primary() { ask -d "$primary dbname=postgres" -c "$1"; }
+must_answer() { # SQL. An error of the statement is told as it is, and not as a server that is away.
+    local errors
+    { errors=$(at_primary "$1" 2>&1 >&3); } 3>&1 || { [ $? != 2 ] || exit 75; fail "in its database postgres: $(grep -m1 ERROR <<<"$errors" || cause "$errors")"; }
+}
 by_replication() { ask -F ' ' -d "$primary replication=true" -c "$1"; }
 cause() { sed -n '1h; /connection to .* failed: /h; $ { g; s/.*connection to server.*\(port [0-9]*\|"\) failed: *//; p }' <<<"$1"; } # of the last address that was tried
 control() { "$bin/pg_controldata" -D "$1" | sed -n "s/^$2: *//p"; }
@@ -137,12 +141,13 @@ try_logins() {
     answer=$(at_primary "SELECT bool_and(has_function_privilege(f, 'EXECUTE')) FROM unnest(ARRAY['pg_ls_dir(text, boolean, boolean)', 'pg_stat_file(text, boolean)',
         'pg_read_binary_file(text)', 'pg_read_binary_file(text, bigint, bigint, boolean)']) f" 2>&1) || fail "no login to its database postgres: $(cause "$answer")"
     [ "${answer##*$'\n'}" = t ] || fail "the role may not read files for pg_rewind: repeat that GRANT of setup.sql at the primary"
+    must_answer "SELECT set_config('search_path', '', true), pg_current_wal_insert_lsn() LIMIT 0" >/dev/null # pg_rewind calls these, and hardening may have revoked them
     # Nothing ends a backend that waits for a volume, so each trial would leave one more.
-    answer=$(at_primary "SELECT count(*) FROM pg_stat_get_activity(NULL) WHERE state = 'active' AND query ~ 'pg_ls_dir..pg_tblspc' AND query_start < now() - interval '5 s'" 2>/dev/null) || exit 75
+    answer=$(must_answer "SELECT count(*) FROM pg_stat_get_activity(NULL) WHERE state = 'active' AND query ~ 'pg_ls_dir..pg_tblspc' AND query_start < now() - interval '5 s'") || exit
     [ "$answer" = 0 ] || fail "a volume of that server may hang: an earlier look at its files has not ended"
     try_files
     try_tablespaces
-    answer=$(at_primary "SELECT count(*) FILTER (WHERE slot_name <> '$slot') < current_setting('max_replication_slots')::int FROM pg_replication_slots" 2>/dev/null) || exit 75
+    answer=$(must_answer "SELECT count(*) FILTER (WHERE slot_name <> '$slot') < current_setting('max_replication_slots')::int FROM pg_replication_slots") || exit
     [ "$answer" = t ] || fail "it has no replication slot left for this site: raise max_replication_slots there"
 }
 
@@ -270,10 +275,11 @@ stop_server() {
 
 # Runs the SQL on standard input in the old server, in single-user mode: nobody can connect, and nothing is committed.
 # It exits with 0 after an error, so only its output tells. That goes into no file, which a full disk would leave empty.
-alone() {
+alone() { # DATABASE [ERROR]. With that error it returns 1; any other ends the rejoin.
     local log
-    log=$("$bin/postgres" --single -j -D "$data" "${settings[@]}" -- "$1" 2>&1 >/dev/null) && [[ $log != *'ERROR: '* ]] ||
-        fail "the old server cannot be read: $(sed -n '/ERROR: \|FATAL\|PANIC/ { p; q }; $p' < <(echo "$log"))"
+    log=$("$bin/postgres" --single -j -D "$data" "${settings[@]}" -- "$1" 2>&1 >/dev/null) && [[ $log != *'ERROR: '* ]] && return
+    [[ -z ${2:-} || $log != *"$2"* ]] || return 1
+    fail "the old server cannot be read: $(sed -n '/ERROR: \|FATAL\|PANIC/ { p; q }; $p' < <(echo "$log"))"
 }
 
 # Prints "TIMELINE BEGIN END" for each of this server's timelines since its history parted from the new primary's. END is "-" for the last timeline.
@@ -454,6 +460,10 @@ save_unarchived() {
     sync "$lost/unarchived" "$lost"
 }
 
+list_unread() { # OID of a database
+    awk -v oid="$1" '$1 == oid { rows = $0; sub(/^[^}]*} /, "", rows); print "not saved, since the database lacks plpgsql: database " oid ", file " $3 ": " rows }' "$save/changes"
+}
+
 # Asks the old server for the names of its tables and for the rows that the saved transactions wrote. The shell puts no table name into SQL: any user may have chosen the name.
 # Planning a query may call functions of the table's owner. So indexes and statistics, whose expressions do that, are hidden; and in case there are others, the query runs as a
 # role that may read this one table. All of that is rolled back.
@@ -461,10 +471,10 @@ save_rows() {
     local database name
     settings+=(-c coord.save="$save" -c coord.unsaved="$unsaved" -c constraint_exclusion=off -c lock_timeout=5s) # a prepared transaction may hold a lock, and nobody can connect to end it
     # A connection limit of -2 marks a database whose DROP was interrupted.
-    alone template1 <<<"DO 'BEGIN EXECUTE format(''COPY (SELECT oid, datname FROM pg_database WHERE datconnlimit <> -2) TO %L'', current_setting(''coord.save'') || ''/databases''); END'"
+    alone template1 3>"$save/databases" <<<"COPY (SELECT oid, datname FROM pg_database WHERE datconnlimit <> -2) TO '/dev/fd/3'"
     while IFS=$'\t' read -r database name; do
         printf -v name %b "$name"
-        ! grep -q "^$database " "$save/changes" || alone "$name" <<'SQL'
+        ! grep -q "^$database " "$save/changes" || alone "$name" 'language "plpgsql" does not exist' <<'SQL' || list_unread "$database" >"$save/$database.list"
 DO $do$
 DECLARE
     saved text := current_setting('coord.save');
@@ -661,8 +671,8 @@ check_hba() {
 # A standby does not start with a lower limit than its primary runs with. A value on the command line is known only to the start program.
 check_limits() {
     local limits name theirs own
-    limits=$(at_primary "SELECT name, setting FROM pg_settings WHERE name IN ('max_connections', 'max_worker_processes', 'max_wal_senders',
-        'max_prepared_transactions', 'max_locks_per_transaction')") || exit 75
+    limits=$(must_answer "SELECT name, setting FROM pg_settings WHERE name IN ('max_connections', 'max_worker_processes', 'max_wal_senders',
+        'max_prepared_transactions', 'max_locks_per_transaction')") || exit
     while IFS='|' read -r name theirs; do
         ! grep -qs "${name//_/[-_]}=\|\"-N" "$data/postmaster.opts" || continue
         own=$(setting "$name")

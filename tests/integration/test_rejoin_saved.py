@@ -166,6 +166,32 @@ class SavedTest(Pair):
             oid = self.new.sql("SELECT oid FROM pg_database WHERE datname = %s", name)[0][0]
             self.assertIn("€,2026-03-04 17:30:00+05:30,0.30000000000000004", self.saved(f"tenant_*.{oid}-*.csv"))
 
+    def test_a_database_without_plpgsql_does_not_hold_the_rejoin_up(self):
+        self.old.sql('CREATE DATABASE "our db"')
+        self.in_our_db("DROP EXTENSION plpgsql; CREATE TABLE t (id int)")
+        with contextlib.closing(self.old.connect(dbname="template1")) as connection:
+            connection.cursor().execute("DROP EXTENSION plpgsql")
+        self.part(also=lambda: self.in_our_db("INSERT INTO t VALUES (1)"))
+        done = self.rejoin()
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertIn("some rows are only in the saved WAL", done.stdout)
+        self.assertRegex(self.saved("ledger"), r"not saved, since the database lacks plpgsql: database \d+, file \d+: 1 INSERT")
+        self.assertIn("postgres public.orders: 2 INSERT, 1 UPDATE", self.saved("ledger"))
+
+    def test_a_trial_names_a_right_that_hardening_has_revoked(self):
+        self.old.sql("CREATE ROLE copier LOGIN REPLICATION; GRANT EXECUTE ON FUNCTION pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean),"
+                     " pg_read_binary_file(text), pg_read_binary_file(text, bigint, bigint, boolean) TO copier; REVOKE ALL ON pg_stat_activity FROM PUBLIC")
+        trial = self.command(primary=f"host={self.new.directory} port={self.new.port} user=copier")[:6]
+        for kind, name in (("FUNCTION", "set_config"), ("TABLE", "pg_replication_slots"), ("TABLE", "pg_settings")):
+            self.old.sql(f"REVOKE ALL ON {kind} {name} FROM PUBLIC")
+            self.await_replay()
+            done = run_as_account(*trial, check=False)
+            self.assertRegex(done.stdout, f"permission denied for \\w+ {name}")
+            self.assertEqual(done.returncode, 1)
+            self.old.sql(f"GRANT ALL ON {kind} {name} TO copier")
+        self.await_replay()
+        self.assertEqual(run_as_account(*trial).stdout, "")
+
     def test_odd_settings_and_databases(self):
         self.old.configure({"standard_conforming_strings": "off", "temp_file_limit": "0", "work_mem": "64kB"})
         for name in ("tables", "invalid"):
