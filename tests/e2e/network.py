@@ -136,9 +136,17 @@ def port_of_messages(stage: Stage, site: str) -> int:
 @scenario(isolated=True, suite="on-call")
 def a_leader_that_gets_votes_and_no_renewals_is_replaced(stage: Stage) -> None:
     """The witness leads. Its firewall keeps Raft's connections, loses the others, and lets no new one in."""
-    ports = {site: port_of_messages(stage, site) for site in ("site-a", "site-b")}
-    stage.lab.await_leader_at(lambda leader: leader == "c1", 60)
-    stage.await_health("ok", "site-b is ready")
+    for _ in range(6):
+        stage.lab.await_leader_at(lambda leader: leader == "c1", 60)
+        ports = {site: port_of_messages(stage, site) for site in ("site-a", "site-b")}
+        stage.await_health("ok", "site-b is ready")
+        if stage.lab.await_leader() == "c1":
+            break
+        for node in stage.lab.nodes:  # the search has cost the witness its lead, which would return only after ten minutes (record 78)
+            node.kill()
+            node.start()
+            stage.lab.await_ready()
+    stage.expect(stage.lab.await_leader() == "c1", "the witness leads")
     for site, port in ports.items():
         stage.lab.network.shape(site, "site-c", forgotten_port=port)
     stage.lab.await_leader_at(lambda leader: leader != "c1", 40)
