@@ -7,14 +7,8 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "config/config.h"
+#include "io/disk_file.h"
 #include "io/log.h"
-
-/* The time of the last change also moves with a new owner or mode. */
-static bool is_same(const struct stat *a, const struct stat *b)
-{
-    return a->st_dev == b->st_dev && a->st_ino == b->st_ino && a->st_size == b->st_size &&
-           a->st_ctim.tv_sec == b->st_ctim.tv_sec && a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
-}
 
 static void look(uv_work_t *work)
 {
@@ -23,7 +17,7 @@ static void look(uv_work_t *work)
     struct stat now = { 0 };
     bool unread = strstr(file->err.text, "cannot be read") != NULL; /* the cause may lie outside the file */
 
-    if (stat(file->path, &now) == 0 && !unread && is_same(&now, &file->seen))
+    if (stat(file->path, &now) == 0 && !unread && disk_file_same(&now, &file->seen))
         return;
     config = memory_zeroed(sizeof *config);
     file->err = ERROR_NONE;

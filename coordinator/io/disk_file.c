@@ -103,3 +103,9 @@ enum status disk_file_remove(const char *path, struct error *err)
         return errno == ENOENT ? STATUS_OK : error_set(err, STATUS_FAILED, "cannot remove %s: %m", path);
     return sync_around(path, err);
 }
+
+bool disk_file_same(const struct stat *a, const struct stat *b)
+{
+    return a->st_dev == b->st_dev && a->st_ino == b->st_ino && a->st_size == b->st_size &&
+           a->st_ctim.tv_sec == b->st_ctim.tv_sec && a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
+}

@@ -5,6 +5,7 @@
 
 #include "base/status.h"
 
+#include <stdbool.h>
 #include <sys/stat.h>
 
 /* Reads at most `capacity` bytes; pass one more than the file may have, to notice a longer one. NOT_FOUND, FAILED. */
@@ -21,5 +22,8 @@ enum status disk_sync_directory(const char *path, struct error *err);
 /* For a path that a person has configured, which may name anything: never waits for a pipe or a device, and reads only a regular
  * file, up to `capacity` bytes. Returns 0, and the caller judges type and mode by `info`; or an errno. */
 int disk_file_load(const char *path, void *out, size_t capacity, size_t *length, struct stat *info);
+
+/* True: both describe the same version of one file. A new owner or mode makes another version, too. It does not block. */
+bool disk_file_same(const struct stat *a, const struct stat *b);
 
 #endif

@@ -25,19 +25,6 @@
 
 static const char *const file_words[FILE_COUNT] = { "certificate", "key", "authority" };
 
-static struct tls_file_stamp stamp_of(const struct stat *st)
-{
-    return (struct tls_file_stamp){
-        .device = st->st_dev, .inode = st->st_ino, .size = st->st_size, .changed = st->st_ctim
-    };
-}
-
-static bool stamp_equal(const struct tls_file_stamp *a, const struct tls_file_stamp *b)
-{
-    return a->device == b->device && a->inode == b->inode && a->size == b->size &&
-           a->changed.tv_sec == b->changed.tv_sec && a->changed.tv_nsec == b->changed.tv_nsec;
-}
-
 /* The file's bytes, in memory that is wiped when it is freed. A regular local file: reading it does not block for long. */
 static BIO *file_open(struct tls_context *c, int which, struct error *err)
 {
@@ -49,7 +36,7 @@ static BIO *file_open(struct tls_context *c, int which, struct error *err)
     int why;
 
     why = disk_file_load(path, bytes, FILE_MAX_BYTES + 1, &length, &st);
-    c->stamps[which] = stamp_of(&st);
+    c->stamps[which] = st;
     if (why != 0) {
         error_set(err, why == ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED, "%s %s: %s%s", word, path, strerror(why),
                   why == ENOENT ? ": `coordctl pki` makes certificates" : "");
@@ -308,7 +295,7 @@ static enum status load(struct tls_context *c, struct error *err)
 
     for (int i = 0; i < FILE_COUNT; i++) /* also of the files after a bad one, or they would seem changed for ever */
         if (stat(c->paths[i], &st) == 0)
-            c->stamps[i] = stamp_of(&st);
+            c->stamps[i] = st;
     *err = ERROR_NONE;
     c->ssl = SSL_CTX_new(TLS_method());
     ASSERT(c->ssl != NULL);
@@ -387,11 +374,10 @@ enum status tls_context_reload(struct tls_context *c, struct error *err)
 bool tls_context_stale(const struct tls_context *c)
 {
     for (int i = 0; i < FILE_COUNT; i++) {
-        struct stat st;
-        struct tls_file_stamp now = { 0 };
-        if (stat(c->paths[i], &st) == 0)
-            now = stamp_of(&st);
-        if (!stamp_equal(&now, &c->stamps[i]))
+        struct stat now;
+        if (stat(c->paths[i], &now) != 0)
+            now = (struct stat){ 0 };
+        if (!disk_file_same(&now, &c->stamps[i]))
             return true;
     }
     return false;

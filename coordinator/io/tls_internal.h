@@ -5,7 +5,7 @@
 #include "io/tls.h"
 
 #include <openssl/ssl.h>
-#include <sys/types.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #define AUTHORITIES_MAX 16 /* in one file */
@@ -14,16 +14,9 @@
 
 enum { FILE_CERTIFICATE, FILE_KEY, FILE_AUTHORITY, FILE_COUNT };
 
-struct tls_file_stamp { /* what tells one version of a file from the next */
-    dev_t device;
-    ino_t inode;
-    off_t size;
-    struct timespec changed; /* a new mode or a rename into place as well as new bytes */
-};
-
 struct tls_context {
     char *paths[FILE_COUNT];
-    struct tls_file_stamp stamps[FILE_COUNT]; /* of what was read last */
+    struct stat stamps[FILE_COUNT]; /* of what was read last */
     SSL_CTX *ssl;
     struct tls_identity identity;
     struct tls_validity validity;
