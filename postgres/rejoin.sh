@@ -43,7 +43,7 @@ ask() { PGOPTIONS=$options "$bin/psql" -XAtq "$@"; }
 at_primary() { ask -d "$primary dbname=postgres" -c "$1"; }
 must_answer() { # SQL. An error of the statement is told as it is, and not as a server that is away.
     local errors
-    { errors=$(at_primary "$1" 2>&1 >&3); } 3>&1 || { [ $? != 2 ] || exit 75; fail "in its database postgres: $(grep -m1 ERROR <<<"$errors" || cause "$errors")"; }
+    { errors=$(at_primary "$1" 2>&1 >&3); } 3>&1 || { [ $? != 2 ] || exit 75; fail "in its database postgres: $(grep -m1 ERROR <<<"$errors" || cause "$errors"); if a right is missing, grant it to the role of rejoin: at the primary"; }
 }
 by_replication() { ask -F ' ' -d "$primary replication=true" -c "$1"; }
 cause() { sed -n '1h; /connection to .* failed: /h; $ { g; s/.*connection to server.*\(port [0-9]*\|"\) failed: *//; p }' <<<"$1"; } # of the last address that was tried

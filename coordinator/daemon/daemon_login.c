@@ -35,7 +35,10 @@ static void end_test(struct daemon_guard *guard, const struct error *err)
             text_set(guard->flaw, sizeof guard->flaw,
                      "coordd's queries get no answer in time; look for a lock on a catalog in pg_locks");
         else
-            text_set(guard->flaw, sizeof guard->flaw, "coordd's queries fail: %s", err->text);
+            text_set(guard->flaw, sizeof guard->flaw,
+                     "coordd's queries fail: %s; PostgreSQL's log has the statement: try it as coord_local, and remove "
+                     "the cause",
+                     err->text);
     }
     pg_close(guard->login);
 }
@@ -101,7 +104,8 @@ static void on_remark(void *ctx, const struct pg_result *result, const struct er
         text_set(guard->remark, sizeof guard->remark, "coordd lacks a right (GRANT pg_monitor TO coord): %s",
                  err->text);
     else if (guard->remark_failures >= LOGIN_FAILURES)
-        text_set(guard->remark, sizeof guard->remark, "coordd cannot check its slots, vacuum and archive: %s",
+        text_set(guard->remark, sizeof guard->remark,
+                 "coordd cannot check its slots, vacuum and archive: %s; PostgreSQL's log has the statement",
                  err->text);
     pg_query_begin(guard->login, position_rights_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_position_rights, guard);
 }

@@ -49,7 +49,8 @@ struct pg *pg_create(uv_loop_t *loop);
  * So would statements that we gave up while they wait for a lock, unless the server checks that we are still there.
  * With that search path no user's function, operator or table can replace one that our statements use; pg_temp is named, or it would come first.
  * SQL_ASCII converts nothing: a conversion that fails would replace a setting's value, or the code of an error, with an error of its own.
- * A server that discourages some plan (enable_seqscan = off) would compile every probe, which takes half a second. pg_quote() writes a backslash before a quote. */
+ * A server that discourages some plan (enable_seqscan = off) would compile every probe, which takes half a second. pg_quote() writes a backslash before a quote.
+ * An error that ended the session would look like a lost connection. */
 #define PG_OWN_OPTIONS                                                                                                 \
     "-c default_transaction_isolation=read\\ committed -c statement_timeout=0 -c idle_session_timeout=0"               \
     " -c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=5"                                 \

@@ -126,6 +126,18 @@ TEST(no_statement_is_compiled_whatever_the_planner_expects)
     destroy_pg(pg);
 }
 
+TEST(an_error_does_not_end_the_session)
+{
+    struct pg *pg = pg_create(&loop);
+    char conninfo[sizeof server.tcp_conninfo + 60];
+
+    (void)snprintf(conninfo, sizeof conninfo, "%s options='-c exit_on_error=on'", server.tcp_conninfo);
+    (void)connect_to(pg, conninfo, PATIENCE_MS, STATUS_OK);
+    (void)query(pg, "SELECT 1 / 0", NULL, 0, STATUS_FAILED);
+    assert_true(pg_is_open(pg));
+    destroy_pg(pg);
+}
+
 /* The server reads nothing at first, so most of the statement stays in libpq when the call returns. */
 TEST(a_statement_that_does_not_fit_into_the_socket_is_sent_in_parts)
 {

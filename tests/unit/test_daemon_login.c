@@ -45,3 +45,26 @@ TEST(an_error_that_nobody_has_foreseen_is_a_warning_when_it_comes_twice_in_a_row
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&loop), 0);
 }
+
+TEST(a_remark_that_fails_does_not_end_the_test_and_is_told_the_second_time)
+{
+    static struct daemon_guard guard;
+    static struct pg_result failed = { .sqlstate = "53400" };
+    struct error err = ERROR_NONE;
+    uv_loop_t loop;
+
+    assert_int_equal(uv_loop_init(&loop), 0);
+    guard.login = pg_create(&loop);
+    (void)error_set(&err, STATUS_FAILED, "temporary file size exceeds temp_file_limit");
+    for (unsigned i = 0; i < 2; i++) {
+        assert_string_equal(guard.remark, "");
+        on_remark(&guard, &failed, &err);
+        assert_true(pg_is_busy(guard.login)); /* with the next query */
+        while (pg_is_busy(guard.login))
+            (void)uv_run(&loop, UV_RUN_ONCE);
+    }
+    assert_says(guard.remark, "cannot check its slots, vacuum and archive: temporary file size");
+    pg_destroy(guard.login, NULL, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
