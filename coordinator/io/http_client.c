@@ -7,6 +7,7 @@
 #include "io/http_client.h"
 
 #include <curl/curl.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -61,6 +62,7 @@ struct http {
     uint16_t port;
     char label[200]; /* for errors: method and URL without credentials and query */
     char curl_error[CURL_ERROR_SIZE];
+    int socket_errno; /* of the last socket() */
     char *body;
     size_t body_bytes_max, header_bytes;
     uint32_t timeout_ms;
@@ -276,9 +278,19 @@ static size_t on_header(const char *data, size_t size, size_t count, void *total
     return (*(size_t *)total_bytes += size * count) <= HTTP_BODY_MAX ? size * count : 0;
 }
 
+/* libcurl would not tell why it has got no socket. */
+static curl_socket_t on_socket_wanted(void *ctx, curlsocktype purpose, struct curl_sockaddr *to)
+{
+    struct http *h = ctx;
+    int fd = socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
+
+    (void)purpose;
+    h->socket_errno = fd < 0 ? errno : 0;
+    return fd;
+}
+
 static void on_transfer_over(struct http *h, CURLcode code)
 {
-    char address[ADDRESS_TEXT_MAX];
     long status_code = 0;
 
     if (code == CURLE_OK || (code == CURLE_WRITE_ERROR && h->response.body_cut)) {
@@ -290,10 +302,10 @@ static void on_transfer_over(struct http *h, CURLcode code)
         conclude(h);
         return;
     }
-    (void)address_text(&h->addresses.addresses[h->next - 1], true, address, sizeof address);
-    error_set(&h->err, http_outcome_status(code, h->curl_error), "%s at %s: %s", h->label, address,
-              http_outcome_cause(h->easy, code, h->curl_error));
-    if (h->err.status == STATUS_UNREACHABLE && h->next < h->addresses.address_count)
+    http_outcome_error(h->easy, code, h->socket_errno != 0 ? strerror(h->socket_errno) : h->curl_error,
+                       &h->addresses.addresses[h->next - 1], h->label, &h->err);
+    if ((h->err.status == STATUS_UNREACHABLE || h->err.status == STATUS_REFUSED) &&
+        h->next < h->addresses.address_count)
         try_next(h); /* nothing was sent yet */
     else
         conclude(h);
@@ -528,6 +540,8 @@ static void easy_set(struct http *h, const struct http_request *request)
     (void)curl_easy_setopt(h->easy, CURLOPT_WRITEDATA, h);
     (void)curl_easy_setopt(h->easy, CURLOPT_HEADERFUNCTION, on_header);
     (void)curl_easy_setopt(h->easy, CURLOPT_HEADERDATA, &h->header_bytes);
+    (void)curl_easy_setopt(h->easy, CURLOPT_OPENSOCKETFUNCTION, on_socket_wanted);
+    (void)curl_easy_setopt(h->easy, CURLOPT_OPENSOCKETDATA, h);
     (void)curl_easy_setopt(h->easy, CURLOPT_NOSIGNAL, 1L);
     (void)curl_easy_setopt(h->easy, CURLOPT_FOLLOWLOCATION, 0L);
     (void)curl_easy_setopt(h->easy, CURLOPT_PROXY, ""); /* what a proxy says is not evidence about the site */

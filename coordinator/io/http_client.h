@@ -62,7 +62,8 @@ uv_loop_t *http_client_loop(const struct http_client *client);
 void http_client_close(struct http_client *client, void (*closed)(void *ctx), void *ctx);
 
 /* `response` is NULL unless `err` is. Any complete HTTP answer is a success here. STATUS_UNREACHABLE, STATUS_TIMED_OUT, STATUS_NOT_FOUND
- * (the name gave no address, also when no resolver answers), STATUS_INVALID (the URL), STATUS_UNKNOWN (it hung up without an answer), STATUS_FAILED (not HTTP, TLS refused, cut off), STATUS_CANCELED. */
+ * (the name gave no address, also when no resolver answers), STATUS_INVALID (the URL), STATUS_UNKNOWN (it hung up without an answer), STATUS_FAILED (not HTTP, TLS refused, cut off),
+ * STATUS_REFUSED (by this host, which has no socket for it: io/shortage.h), STATUS_CANCELED. */
 typedef void (*http_cb)(void *ctx, const struct http_response *response, const struct error *err);
 
 /* Copies `request` with all its texts. */

@@ -3,6 +3,9 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "io/address.h"
+#include "io/shortage.h"
+
 #define RETRY_AFTER_MAX_S 60             /* a proxy that asks for hours must not silence the messages about an outage */
 #define YEAR_3000_S INT64_C(32503680000) /* libcurl reads years of any length; a signature has four digits */
 
@@ -18,7 +21,7 @@ static bool hung_up_in_handshake(const char *said)
     return false;
 }
 
-enum status http_outcome_status(CURLcode code, const char *said)
+static enum status status_of(CURLcode code, const char *said)
 {
     switch ((int)code) {
     case CURLE_COULDNT_CONNECT:
@@ -39,7 +42,7 @@ enum status http_outcome_status(CURLcode code, const char *said)
 }
 
 /* libcurl's text for a failed connect repeats the address and leaves out the cause. */
-const char *http_outcome_cause(CURL *easy, CURLcode code, const char *said)
+static const char *cause_of(CURL *easy, CURLcode code, const char *said)
 {
     long os_errno = 0;
 
@@ -47,6 +50,18 @@ const char *http_outcome_cause(CURL *easy, CURLcode code, const char *said)
     if (code == CURLE_COULDNT_CONNECT && os_errno != 0)
         return strerror((int)os_errno);
     return said[0] != '\0' ? said : curl_easy_strerror(code);
+}
+
+void http_outcome_error(CURL *easy, CURLcode code, const char *said, const struct sockaddr_storage *to,
+                        const char *label, struct error *err)
+{
+    const char *cause = cause_of(easy, code, said), *shortage = NULL;
+    char address[ADDRESS_TEXT_MAX];
+
+    if (code == CURLE_COULDNT_CONNECT)
+        shortage = shortage_in(cause, address_text(to, false, address, sizeof address));
+    (void)error_set(err, shortage != NULL ? STATUS_REFUSED : status_of(code, said), "%s at %s: %s", label,
+                    address_text(to, true, address, sizeof address), shortage != NULL ? shortage : cause);
 }
 
 int64_t http_outcome_date_s(CURL *easy)

@@ -179,7 +179,7 @@ static void begin(struct pg *pg, enum pg_operation operation, uint32_t timeout_m
 
 static void connect_failed(struct pg *pg)
 {
-    pg_connect_judge(PQerrorMessage(pg->conn), pg->sqlstate, &pg->err);
+    pg_connect_judge(PQerrorMessage(pg->conn), PQhostaddr(pg->conn), pg->sqlstate, &pg->err);
     drop(pg);
 }
 

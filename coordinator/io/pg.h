@@ -32,7 +32,7 @@ struct pg_result {
 };
 
 /* err: STATUS_INVALID (conninfo), STATUS_UNREACHABLE (no contact), STATUS_REFUSED (the server said no: SQLSTATE in `sqlstate`),
- * STATUS_FAILED (this process has no descriptor left), STATUS_TIMED_OUT, STATUS_CANCELED. A server that answers and is not believed (its certificate, or that it has none) is STATUS_INVALID, too. */
+ * STATUS_FAILED (io/shortage.h), STATUS_TIMED_OUT, STATUS_CANCELED. A server that answers and is not believed (its certificate, or that it has none) is STATUS_INVALID, too. */
 typedef void (*pg_connect_cb)(void *ctx, const char *sqlstate, const struct error *err);
 
 /* err: STATUS_FAILED (the server's error: result->sqlstate), STATUS_UNREACHABLE (not connected: nothing was sent), STATUS_UNKNOWN (the

@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "io/pg_internal.h"
+#include "io/shortage.h"
 
 void pg_collect_reset(struct pg_collect *c)
 {
@@ -38,42 +39,22 @@ static bool disagrees(const char *line)
            strstr(line, "SASL authentication") != NULL || strstr(line, "GSSAPI continuation") != NULL;
 }
 
-/* libpq's own words, or those of a system call here. A server that cannot fork has no SQLSTATE either, and that does count against it. */
-static bool lacks_memory(const char *line)
-{
-    return strstr(line, "could not fork") == NULL &&
-           (strstr(line, "out of memory") != NULL || strstr(line, "Cannot allocate memory") != NULL ||
-            strstr(line, "No buffer space") != NULL);
-}
-
-/* Of an IPv6 address the same words mostly mean that this host has lost IPv6. That is a failed path, and the probes must try the name's other addresses. */
-static bool lacks_a_port(const char *message)
-{
-    const char *reason = strstr(message, ": Cannot assign requested address");
-
-    return reason != NULL && reason == strchr(message, ':');
-}
-
 /* libpq has no codes of its own. Its words are English, since this program sets no locale. */
-void pg_connect_judge(const char *message, char sqlstate[6], struct error *err)
+void pg_connect_judge(const char *message, const char *address, char sqlstate[6], struct error *err)
 {
-    const char *reason = strstr(message, " failed: ");
-    bool no_port = lacks_a_port(message);
+    const char *reason = strstr(message, " failed: "), *shortage;
     char line[300];
 
     find_sqlstate(sqlstate, message);
     if (reason != NULL && strncmp(message, "connection to server", 20) == 0)
         message = reason + 9;
     first_line(line, sizeof line, message);
+    /* The server's own shortage comes with an SQLSTATE, unless it cannot fork. Both count against it. */
+    shortage = strstr(line, "could not fork") == NULL ? shortage_in(line, address) : NULL;
     if (sqlstate[0] != '\0')
         (void)error_set(err, STATUS_REFUSED, "%s", line);
-    else if (strstr(line, "Too many open files") != NULL) /* the server's own lack comes with an SQLSTATE */
-        (void)error_set(err, STATUS_FAILED, "%s; raise %s", line,
-                        strstr(line, " in system") != NULL ? "sysctl fs.file-max" : "LimitNOFILE= of coordd");
-    else if (no_port)
-        (void)error_set(err, STATUS_FAILED, "coordd's own host has no free port: %s", line);
-    else if (lacks_memory(line))
-        (void)error_set(err, STATUS_FAILED, "coordd's own host is short of memory: %s", line);
+    else if (shortage != NULL)
+        (void)error_set(err, STATUS_FAILED, "%s: %s", shortage, line);
     else if (strstr(line, "does not support SSL") != NULL)
         (void)error_set(err, STATUS_INVALID, "its PostgreSQL has no TLS: coordctl pki server, ssl = on");
     else if (strstr(line, "certificate") != NULL)

@@ -33,8 +33,8 @@ struct pg_collect {
 void pg_collect_reset(struct pg_collect *c);
 void pg_collect_add(struct pg_collect *c, const PGresult *part);
 
-/* Turns libpq's message about a failed connect into a status and one line. Leaves out the address, which the caller knows. */
-void pg_connect_judge(const char *message, char sqlstate[6], struct error *err);
+/* Turns libpq's message about a failed connect to `address` into a status and one line. Leaves out the address, which the caller knows. */
+void pg_connect_judge(const char *message, const char *address, char sqlstate[6], struct error *err);
 
 /* Before each PQconnectPoll. STATUS_INVALID: the server asks for a login that would block the loop. STATUS_UNKNOWN, with `err` untouched: its
  * request is still arriving; libpq must not read now, or it might get the rest unseen. */

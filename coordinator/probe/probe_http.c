@@ -79,6 +79,8 @@ static void on_answer(void *ctx, const struct http_response *response, const str
         return;
     }
     if (err != NULL) {
+        if (err->status == STATUS_REFUSED) /* by this host, so nothing is known of the application */
+            result.outcome = PROBE_NEUTRAL;
         text_set(result.detail, sizeof result.detail, "%s", err->text);
     } else if (response->status_code >= 200 && response->status_code <= 299) {
         result.outcome = PROBE_OK;

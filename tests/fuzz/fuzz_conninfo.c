@@ -17,7 +17,7 @@ static void as_written(const char *text)
     struct pg_keywords k;
     char state[6];
 
-    pg_connect_judge(text, state, &err);
+    pg_connect_judge(text, "", state, &err);
     ASSERT(state[5] == '\0');
     ASSERT(strchr(err.text, '\n') == NULL);
     if (pg_keywords_parse(&k, text, "-c statement_timeout=1", &err) != STATUS_OK) {

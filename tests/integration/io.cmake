@@ -7,3 +7,4 @@ coord_test(test_https integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_https.c
            LINKS coord_io_net coord_io_tls)
 coord_test(test_probe_net integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_probe_net.c ${CMAKE_CURRENT_LIST_DIR}/script_server.c
            LINKS coord_probe)
+coord_test(test_shortage integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_shortage.c LINKS coord_probe)

@@ -51,8 +51,7 @@ TEST(a_refusal_by_a_living_server_is_no_failure)
         { "could not create socket: No buffer space available\n", PROBE_NEUTRAL },
         { "could not create socket: Cannot allocate memory\n", PROBE_NEUTRAL },
         { "out of memory\n", PROBE_NEUTRAL },
-        { "connection to server at \"10.0.0.2\", port 5432 failed: Cannot assign requested address\n", PROBE_NEUTRAL },
-        { "connection to server at \"::2\", port 5432 failed: Cannot assign requested address\n", PROBE_FAILED },
+        { "connection to server at \"127.0.0.1\", port 5432 failed: Cannot assign requested address\n", PROBE_NEUTRAL },
         { "could not fork new process for connection: Cannot allocate memory\n", PROBE_FAILED },
         { "could not find digest for NID UNDEF\n", PROBE_NEUTRAL }, /* a certificate that is signed with Ed25519 */
         { "authentication method 6 not supported\n", PROBE_NEUTRAL },
@@ -64,7 +63,7 @@ TEST(a_refusal_by_a_living_server_is_no_failure)
         struct error err = ERROR_NONE;
         char sqlstate[6] = "";
 
-        pg_connect_judge(rows[i].message, sqlstate, &err);
+        pg_connect_judge(rows[i].message, "127.0.0.1", sqlstate, &err);
         assert_int_equal(postgres_answer_error(&err, sqlstate, &(struct postgres_view){ 0 }), rows[i].outcome);
     }
 }
