@@ -27,25 +27,37 @@ static void look(uv_work_t *work)
     (void)malloc_trim(0); /* this thread's heap would keep what the parser has used */
 }
 
+static void note(struct node_file *file, const char *error)
+{
+    if (error != NULL && !file->broken)
+        log_event(LOG_LEVEL_WARNING, "node_file_broken", "error=%s fix=%s", error,
+                  "correct it before coordd or this host is restarted: coordctl config check shows each mistake");
+    else if (error == NULL && file->broken)
+        log_event(LOG_LEVEL_INFO, "node_file_mended", "file=%s", file->path);
+    file->broken = error != NULL;
+}
+
 static void on_looked(uv_work_t *work, int status)
 {
     struct node_file *file = work->data;
-    bool broken = file->err.status != STATUS_OK;
 
     ASSERT(status == 0); /* nobody cancels it */
-    if (broken && !file->broken)
-        log_event(LOG_LEVEL_WARNING, "node_file_broken", "error=%s fix=%s", file->err.text,
-                  "correct it before coordd or this host is restarted: coordctl config check shows each mistake");
-    else if (!broken && file->broken)
-        log_event(LOG_LEVEL_INFO, "node_file_mended", "file=%s", file->path);
-    file->broken = broken;
+    if (file->hung && file->err.status != STATUS_OK)
+        file->broken = false; /* so that the mistake is logged, too */
+    file->hung = false;
+    note(file, file->err.status != STATUS_OK ? file->err.text : NULL);
     file->looking = false;
 }
 
 void node_file_follow(struct node_file *file, int64_t now_us)
 {
-    if (file->looking || now_us < file->due_us)
+    if (now_us < file->due_us)
         return;
+    if (file->looking) { /* a start would hang in the same way */
+        note(file, "the node's file was not read within 10 s: a disk may hang");
+        file->hung = true;
+        return;
+    }
     file->due_us = now_us + NODE_FILE_LOOK_US;
     file->looking = true;
     file->work.data = file;

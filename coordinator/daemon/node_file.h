@@ -19,13 +19,15 @@ struct node_file {
     bool broken;      /* it has a mistake, or cannot be read; the log says which */
     int64_t due_us;
     bool looking; /* the loop lives until that is done, and so must this struct */
+    bool hung;    /* that look has taken too long */
     uv_work_t work;
     /* The worker's, while `looking`: */
     struct stat seen; /* of the file that `err` is about */
     struct error err;
 };
 
-/* Call it often. Every NODE_FILE_LOOK_US it looks at the file in the thread pool, and reads it if it has changed or could not be read. */
+/* Call it often. Every NODE_FILE_LOOK_US it looks at the file in the thread pool, and reads it if it has changed or could not be read.
+ * A look that has not ended when the next one is due makes the file count as broken. */
 void node_file_follow(struct node_file *file, int64_t now_us);
 
 #endif

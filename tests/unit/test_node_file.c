@@ -117,10 +117,23 @@ TEST_ON(a_file_that_comes_back_unchanged_is_sound_again, struct place *p)
     assert_false(is_broken_after(p, NODE_FILE_LOOK_US));
 }
 
-TEST_ON(a_look_that_hangs_is_not_followed_by_another, struct place *p)
+TEST_ON(a_look_that_hangs_is_told_and_not_followed_by_another, struct place *p)
 {
     node_file_follow(&p->file, 0);
+    node_file_follow(&p->file, NODE_FILE_LOOK_US - 1);
+    assert_false(p->file.broken);
     node_file_follow(&p->file, 2 * NODE_FILE_LOOK_US); /* the loop has not run, so the first has not ended */
     assert_int_equal(p->loop.active_reqs.count, 1);
+    assert_true(p->file.broken);
+    assert_says(p->warning, "a disk may hang");
     assert_false(is_broken_after(p, 0));
+}
+
+TEST_ON(a_mistake_that_a_slow_look_finds_is_logged_too, struct place *p)
+{
+    write_sample_and(p, "colour: red\n");
+    node_file_follow(&p->file, 0);
+    assert_true(is_broken_after(p, NODE_FILE_LOOK_US));
+    assert_int_equal(p->warnings, 2);
+    assert_says(p->warning, "colour");
 }
