@@ -33,14 +33,17 @@ struct standby_names {
     void *closed_ctx;
 };
 
-/* Returns the ALTER SYSTEM that is needed, if any. No standby is called set_by_coord: that name marks the value as ours. */
-static const char look_sql[] =
+/* Each returns the ALTER SYSTEM that is needed, if any. No standby is called set_by_coord: that name marks the value as ours.
+ * The functions are called directly, since hardening guides revoke the views pg_stat_replication and pg_replication_slots. */
+static const char wait_sql[] =
     "SELECT format('ALTER SYSTEM SET synchronous_standby_names = %L', wanted)"
-    " FROM current_setting('synchronous_standby_names') present,"
-    " (SELECT CASE WHEN $1 = '' THEN '' ELSE format('ANY 1 (\"%s\", set_by_coord)', coalesce("
-    "  (SELECT nullif(replace(application_name, '\"', '\"\"'), '') FROM pg_stat_replication"
-    "   JOIN pg_replication_slots ON active_pid = pid WHERE slot_name = $1), $1)) END) AS w(wanted)"
-    " WHERE present <> wanted AND (wanted <> '' OR present LIKE '%, set_by_coord)')";
+    " FROM format('ANY 1 (\"%s\", set_by_coord)', coalesce((SELECT nullif(replace(application_name, '\"', '\"\"'), '')"
+    "  FROM pg_get_replication_slots() JOIN pg_stat_get_activity(NULL) ON active_pid = pid"
+    "  WHERE slot_name = $1::text), $1)) wanted"
+    " WHERE wanted <> current_setting('synchronous_standby_names')";
+/* Writes hang until this one has run, so it needs none of those rights. */
+static const char release_sql[] = "SELECT $$ALTER SYSTEM SET synchronous_standby_names = ''$$"
+                                  " WHERE current_setting('synchronous_standby_names') LIKE '%, set_by_coord)'";
 
 const char *const standby_names_flaw_sql =
     "SELECT coalesce((SELECT 'set allow_alter_system = on and reload PostgreSQL'"
@@ -105,7 +108,10 @@ static void on_looked(void *ctx, const struct pg_result *result, const struct er
 
 static void look(struct standby_names *n)
 {
-    pg_query_begin(n->pg, look_sql, (const char *[]){ n->slot }, 1, TIMEOUT_MS, on_looked, n);
+    if (n->slot[0] != '\0')
+        pg_query_begin(n->pg, wait_sql, (const char *[]){ n->slot }, 1, TIMEOUT_MS, on_looked, n);
+    else
+        pg_query_begin(n->pg, release_sql, NULL, 0, TIMEOUT_MS, on_looked, n);
 }
 
 static void on_connected(void *ctx, const char *sqlstate, const struct error *err)

@@ -174,3 +174,18 @@ def a_primary_from_a_snapshot_that_passes_the_mark_does_not_overwrite_its_partne
     lab.until(lambda: lab.node("site-c").ctl_text("promote", "site-b", "-s", "app", timeout_s=60), 90, "the promotion")
     stage.moved()
     nothing_is_lost(stage)
+
+
+@scenario(suite="on-call")
+def a_hardened_primary_waits_for_its_standby_and_goes_on_without_it(stage: Stage) -> None:
+    """A generic plan needs the rights of its whole statement, also of the parts that it does not run."""
+    lab, primary = stage.lab, stage.lab.server("site-a")
+    primary.execute("ALTER DATABASE coord SET plan_cache_mode = force_generic_plan")
+    primary.execute("REVOKE ALL ON pg_stat_replication, pg_replication_slots FROM PUBLIC", "coord")
+    lab.replicate("sync_degradable")
+    lab.until(lambda: primary.execute("SHOW synchronous_standby_names")[0][0] == 'ANY 1 ("site-b", set_by_coord)', 10, "PostgreSQL itself waiting for site-b")
+    primary.execute("REVOKE EXECUTE ON FUNCTION pg_get_replication_slots FROM PUBLIC", "coord")
+    stage.follow("site-c")
+    stage.await_event("alarm", lab.b.kill_postgres(), containing="writes no longer wait for site-b")
+    lab.until(lambda: primary.execute("SHOW synchronous_standby_names")[0][0] == "", 20, "PostgreSQL no longer waiting")
+    stage.client.await_acks(30, lab.a.address)
