@@ -11,6 +11,11 @@
 #include "io/clock.h"
 #include "io/pg_internal.h"
 
+/* libpq keeps a whole row or notice before it hands it out, and one may have a gigabyte. Far above PG_RESULT_BYTES_MAX, since an error's context
+ * may be long and is not kept. */
+#define MESSAGE_BYTES_MAX (1024 * 1024)
+#define READ_BYTES_MIN 8192u /* libpq reads at least so much at once, if that much is there */
+
 enum pg_operation { PG_IDLE, PG_CONNECT, PG_QUERY, PG_AWAIT };
 
 /* libpq may replace its socket while it connects, and a uv_poll_t is bound to one descriptor. So each socket gets a watch of its own. */
@@ -31,6 +36,8 @@ struct pg {
     bool asked;   /* may_log_in, in this connect */
     bool (*may_log_in)(void *ctx);
     int64_t login_us;
+    /* At least so much has been read since libpq last handed out a row or a notice. */
+    size_t pending_bytes;
     enum pg_operation operation;
     struct error err; /* of the operation under way */
     char sqlstate[6]; /* of a refused connection */
@@ -172,9 +179,17 @@ static void begin(struct pg *pg, enum pg_operation operation, uint32_t timeout_m
     pg->done_ctx = ctx;
     pg->err = ERROR_NONE;
     memset(pg->sqlstate, 0, sizeof pg->sqlstate);
+    pg->pending_bytes = 0;
     pg_collect_reset(&pg->collect);
     uv_update_time(pg->timer.loop); /* a deadline counts from now, not from when the loop last woke */
     timer_set(pg, timeout_ms);
+}
+
+size_t pg_unread_bytes(PGconn *conn)
+{
+    int unread = 0;
+
+    return ioctl(PQsocket(conn), FIONREAD, &unread) == 0 ? (size_t)unread : 0;
 }
 
 static void connect_failed(struct pg *pg)
@@ -199,12 +214,9 @@ static bool has_peer(const struct pg *pg)
     return getpeername(PQsocket(pg->conn), (struct sockaddr *)&peer, &(socklen_t){ sizeof peer }) == 0;
 }
 
-/* Asks the kernel for the number of unread bytes. A recv() would take an error off the socket, which libpq has to find. */
 static bool login_put_off(struct pg *pg)
 {
-    int unread = 0;
-
-    if (pg->may_log_in == NULL || pg->asked || ioctl(PQsocket(pg->conn), FIONREAD, &unread) != 0 || unread == 0)
+    if (pg->may_log_in == NULL || pg->asked || pg_unread_bytes(pg->conn) == 0)
         return false;
     pg->asked = true;
     return !pg->may_log_in(pg->done_ctx);
@@ -279,18 +291,38 @@ static bool query_ended(struct pg *pg)
     return true;
 }
 
+/* False: the connection is lost. libpq does not tell how much it has read, and more may arrive meanwhile, so the count is a lower bound. */
+static bool read_input(struct pg *pg)
+{
+    size_t before = pg_unread_bytes(pg->conn), after;
+
+    if (PQconsumeInput(pg->conn) == 0)
+        return false;
+    after = pg_unread_bytes(pg->conn);
+    if (before > after + READ_BYTES_MIN)
+        pg->pending_bytes += before - after;
+    else
+        pg->pending_bytes += before < READ_BYTES_MIN ? before : READ_BYTES_MIN;
+    return true;
+}
+
 /* True when the operation has ended. */
 static bool query_step(struct pg *pg)
 {
     int unsent = PQflush(pg->conn);
 
-    if (unsent < 0 || PQconsumeInput(pg->conn) == 0)
+    if (pg->pending_bytes > MESSAGE_BYTES_MAX) {
+        (void)error_set(&pg->err, STATUS_FULL, "the answer is longer than %d bytes", PG_RESULT_BYTES_MAX);
+        return true;
+    }
+    if (unsent < 0 || !read_input(pg))
         return query_lost(pg);
     while (PQisBusy(pg->conn) == 0) {
         PGresult *part = PQgetResult(pg->conn);
 
         if (part == NULL)
             return query_ended(pg);
+        pg->pending_bytes = 0;
         pg_collect_add(&pg->collect, part);
         PQclear(part);
         if (pg->collect.err.status != STATUS_OK && pg->collect.err.status != STATUS_FAILED) {
@@ -349,10 +381,12 @@ static void on_timer(uv_timer_t *timer)
 }
 
 /* Notices are not errors, and libpq's own receiver would print them. */
-static void on_notice(void *arg, const PGresult *notice)
+static void on_notice(void *ctx, const PGresult *notice)
 {
-    (void)arg;
+    struct pg *pg = ctx;
+
     (void)notice;
+    pg->pending_bytes = 0;
 }
 
 struct pg *pg_create(uv_loop_t *loop)
@@ -390,7 +424,7 @@ void pg_connect_begin(struct pg *pg, const char *conninfo, const char *options, 
     else {
         (void)PQsetErrorVerbosity(pg->conn,
                                   PQERRORS_VERBOSE); /* the only way to the SQLSTATE of a refused connection */
-        (void)PQsetNoticeReceiver(pg->conn, on_notice, NULL);
+        (void)PQsetNoticeReceiver(pg->conn, on_notice, pg);
         if (watch_start(pg, UV_WRITABLE) == STATUS_OK)
             return; /* on_socket or on_timer continues */
     }

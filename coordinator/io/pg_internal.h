@@ -36,6 +36,9 @@ void pg_collect_add(struct pg_collect *c, const PGresult *part);
 /* Turns libpq's message about a failed connect to `address` into a status and one line. Leaves out the address, which the caller knows. */
 void pg_connect_judge(const char *message, const char *address, char sqlstate[6], struct error *err);
 
+/* What waits in the socket. Unlike a recv(), this takes no error off it, which libpq has to find. */
+size_t pg_unread_bytes(PGconn *conn);
+
 /* Before each PQconnectPoll. STATUS_INVALID: the server asks for a login that would block the loop. STATUS_UNKNOWN, with `err` untouched: its
  * request is still arriving; libpq must not read now, or it might get the rest unseen. */
 enum status pg_scram_check(PGconn *conn, struct error *err);

@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <openssl/err.h>
@@ -18,13 +17,13 @@
 
 #define NOT_WHOLE (-2)
 
-/* Leaves the bytes for libpq. Without any it does not read, since that would take an error off the socket. NOT_WHOLE: part of a TLS record. */
+/* Leaves the bytes for libpq. NOT_WHOLE: part of a TLS record. */
 static int peek(PGconn *conn, char *out, int capacity_bytes)
 {
     SSL *ssl = PQsslStruct(conn, "OpenSSL");
-    int unread = 0, got;
+    int got;
 
-    if (ioctl(PQsocket(conn), FIONREAD, &unread) != 0 || unread == 0)
+    if (pg_unread_bytes(conn) == 0)
         return 0;
     if (ssl == NULL)
         return (int)recv(PQsocket(conn), out, (size_t)capacity_bytes, MSG_PEEK | MSG_DONTWAIT);

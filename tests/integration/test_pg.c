@@ -193,6 +193,19 @@ TEST(answers_beyond_the_limits_are_refused)
     }
 }
 
+/* libpq drops a notice, so only one that was never read whole can fail the statement. */
+TEST(a_huge_message_is_not_read_to_its_end_and_many_small_ones_are)
+{
+    struct pg *pg = pg_create(&loop);
+
+    (void)connect_to(pg, server.socket_conninfo, PATIENCE_MS, STATUS_OK);
+    (void)query(pg, "DO $$ BEGIN FOR i IN 1..2000 LOOP RAISE NOTICE '%', repeat('x', 9000); END LOOP; END $$", NULL, 0,
+                STATUS_OK);
+    (void)query(pg, "DO $$ BEGIN RAISE NOTICE '%', repeat('x', 100000000); END $$", NULL, 0, STATUS_FULL);
+    assert_false(pg_is_open(pg));
+    destroy_pg(pg);
+}
+
 TEST(a_copy_after_an_error_ends_the_answer)
 {
     static struct pg_collect collect;

@@ -57,7 +57,7 @@ static void on_answer(void *ctx, const struct pg_result *result, const struct er
     struct outcome *o = ctx;
 
     on_connected(ctx, result->sqlstate, err);
-    if (err == NULL)
+    if (result->row_count > 0)
         (void)snprintf(o->first, sizeof o->first, "%s", result->cells[0][0]);
 }
 
@@ -112,6 +112,27 @@ TEST(a_server_is_believed_by_the_name_it_is_called)
         assert_string_equal(o.err.text, "");
         assert_string_equal(o.first, "t");
     }
+}
+
+/* Over TLS libpq reads one record at a time, however much waits in the socket. */
+TEST(a_backlog_of_notices_is_no_huge_message)
+{
+    static const char chat[] =
+        "DO $$ BEGIN FOR i IN 1..50 LOOP RAISE NOTICE '%', repeat('x', 400000); END LOOP; END $$";
+    const struct pg_login with = login(ADDRESS);
+    struct outcome o = { .ended = false };
+    struct pg *pg = pg_create(&loop);
+    char conninfo[PG_CONNINFO_MAX];
+
+    assert_int_equal(pg_conninfo_format(conninfo, sizeof conninfo, &with, &o.err), STATUS_OK);
+    pg_connect_begin(pg, conninfo, NULL, PATIENCE_MS, on_connected, &o);
+    loop_until(&loop, &o.ended);
+    o.ended = false;
+    pg_query_begin(pg, chat, NULL, 0, PATIENCE_MS, on_answer, &o);
+    (void)pg_server_sql(&server, "SELECT pg_sleep(0.3)"); /* blocks this thread, so that the socket fills */
+    loop_until(&loop, &o.ended);
+    assert_string_equal(o.err.text, "");
+    pg_destroy(pg, NULL, NULL);
 }
 
 TEST(another_name_or_authority_is_not_believed_and_told_the_way_out)
