@@ -47,6 +47,8 @@ enum status data_dir_volumes(const char *directory, struct data_dir_volumes *out
 
     text_set(path, sizeof path, "%s.lost/unarchived", directory); /* as in postgres/rejoin.sh */
     out->unarchived = access(path, F_OK) == 0;
+    text_set(path, sizeof path, "%s.rejoining", directory);
+    out->rejoining = access(path, F_OK) == 0;
     text_set(path, sizeof path, "%s/pg_tblspc", directory);
     links = opendir(path);
     if (links == NULL)

@@ -1,4 +1,4 @@
-/* Are the volumes of a data directory's tablespaces there, and does saved WAL wait beside it? Blocking, for ever on a volume that hangs; only for data_dir. */
+/* Are the volumes of a data directory's tablespaces there, and what has a rejoin left beside it? Blocking, for ever on a volume that hangs; only for data_dir. */
 #ifndef COORD_FENCING_DATA_DIR_VOLUMES_H
 #define COORD_FENCING_DATA_DIR_VOLUMES_H
 
@@ -13,6 +13,7 @@ struct data_dir_volumes {
      * with zeros for the pages that it does not touch. */
     char empty[200];
     bool unarchived; /* beside the directory lies WAL that a rejoin has saved, since the archive lacked it */
+    bool rejoining;  /* beside it lies the folder of a rejoin that has not ended */
 };
 
 /* `out` must be zeroed. Fails only if pg_tblspc cannot be read. */

@@ -91,6 +91,7 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     struct data_dir_job *volumes; /* waits for the tablespaces' file systems; NULL: they have answered */
     int64_t volumes_due_us;       /* when they are asked again */
     unsigned volumes_missed;      /* turns in a row without an answer, or with an error */
+    bool volumes_of_primary;      /* this site was the primary when they were asked */
     struct data_dir_volumes volumes_found;
     struct daemon_bin_dir bin_dir;
     struct standby_names *standby_names;
@@ -186,7 +187,7 @@ struct step_env daemon_step_env(struct daemon *d, const char *supervise_path);
 /* daemon_login.c: begins a test of the login if one is due. What it finds goes into `guard`. `slot`: as in promote_flaw_sql. */
 void daemon_try_login(struct daemon_guard *guard, const char *slot);
 /* A promotion reads every tablespace, also one that the replay never touches. Call it often: it asks their file systems every ten seconds. */
-void daemon_try_volumes(struct daemon_guard *guard);
+void daemon_try_volumes(struct daemon_guard *guard, bool is_primary);
 bool daemon_volume_fails(const struct daemon_guard *guard);
 
 /* daemon_bin_dir.c: asks `postgres` for its version if that is due, and sets `flaw`. `server_major` 0: the server does not answer. */

@@ -185,6 +185,7 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
     const char *name = config->name;
     const struct daemon_guard *guard = asked_guard(d, service);
     site_id own = node_site(&d->node);
+    bool is_primary = d->node.state->services[service].primary == own;
     const char *restart = prober_restart_flaw(d->prober, service);
     char unlike[ERROR_TEXT_MAX];
 
@@ -200,6 +201,11 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
         text_set(out, capacity_bytes,
                  "the backups of %s lack WAL from before a move. Archive the files in %s.lost/unarchived at %s, or "
                  "take a new base backup; then delete that directory",
+                 name, guard->local->data_dir, d->config->site);
+    else if (guard != NULL && guard->volumes_found.rejoining && is_primary)
+        text_set(out, capacity_bytes,
+                 "an unfinished rejoin of %s has left %s.rejoining at %s. Move it away: it may hold writes that "
+                 "were not saved, and the next rejoin would delete it",
                  name, guard->local->data_dir, d->config->site);
     else if (prober_unlike_primary(d->prober, service, own, unlike, sizeof unlike))
         text_set(out, capacity_bytes, "after a move to %s, %s %s", d->config->site, name, unlike);

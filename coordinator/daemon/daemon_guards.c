@@ -114,7 +114,7 @@ static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
     if (guard->rejoiner != NULL)
         rejoiner_try(guard->rejoiner, &svc->config, own, slot, svc->primary, answering_sites(a->daemon, a->service));
     daemon_try_login(guard, svc->config.replication != REPLICATION_ASYNC ? slot : "");
-    daemon_try_volumes(guard);
+    daemon_try_volumes(guard, svc->primary == own);
     follow_partner(a, guard);
     guard->glass_broken = a->glass_broken;
     guard->lsn = a->guard.holding.lsn;

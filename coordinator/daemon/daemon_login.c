@@ -241,10 +241,12 @@ static void on_volumes(void *ctx, const struct data_dir_state *state, const stru
     if (err != NULL)
         return; /* the last finding stands; the test of the login tells of a directory that cannot be looked at */
     guard->volumes_found = state->volumes;
+    /* At a standby, coordd finishes that rejoin and removes the folder. */
+    guard->volumes_found.rejoining = state->volumes.rejoining && guard->volumes_of_primary;
     guard->volumes_missed = state->volumes.broken ? guard->volumes_missed + 1 : 0;
 }
 
-void daemon_try_volumes(struct daemon_guard *guard)
+void daemon_try_volumes(struct daemon_guard *guard, bool is_primary)
 {
     struct daemon *d = guard->daemon;
     int64_t now_us = clock_now_us();
@@ -252,11 +254,13 @@ void daemon_try_volumes(struct daemon_guard *guard)
     if (now_us < guard->volumes_due_us)
         return;
     guard->volumes_due_us = now_us + LOGIN_PERIOD_US;
-    if (guard->volumes != NULL)
+    if (guard->volumes != NULL) {
         guard->volumes_missed++;
-    else
-        guard->volumes = data_dir_job_begin(&d->loop, &(struct data_dir_order){ .action = DATA_DIR_VOLUMES },
-                                            guard->local->data_dir, on_volumes, guard);
+        return;
+    }
+    guard->volumes_of_primary = is_primary;
+    guard->volumes = data_dir_job_begin(&d->loop, &(struct data_dir_order){ .action = DATA_DIR_VOLUMES },
+                                        guard->local->data_dir, on_volumes, guard);
 }
 
 bool daemon_volume_fails(const struct daemon_guard *guard)

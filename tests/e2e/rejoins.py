@@ -107,6 +107,17 @@ def a_rejoin_that_a_restart_cut_off_after_the_servers_start_is_finished(stage: S
 
 
 @scenario(suite="on-call", restarts=True, rejoins=True)
+def the_folder_of_a_rejoin_beside_a_primary_is_told(stage: Stage) -> None:
+    """It stays there if the site was promoted before its rejoin was finished."""
+    lab, witness = stage.lab, stage.lab.node("site-c")
+    left = lab.server("site-a").data_dir.with_suffix(".rejoining")
+    left.mkdir()
+    lab.until(lambda: f"has left {left} at site-a" in str(witness.status()), 60, "a warning")
+    left.rmdir()
+    lab.until(lambda: ".rejoining" not in str(witness.status()), 60, "its end")
+
+
+@scenario(suite="on-call", restarts=True, rejoins=True)
 def a_copied_break_glass_file_holds_up_no_restart_and_no_rejoin(stage: Stage) -> None:
     lab, server = stage.lab, stage.lab.server("site-b")
     server.stop()
