@@ -44,13 +44,12 @@ struct action {
     bool (*ready_for)(const void *with, const char *site, const struct allowed *allowed, struct allowed_lack *lack);
     /* What a person would type or do in place of the action. `address` is the new site's address, or without `needs_address` its name. NULL: there is no such text. */
     void (*by_hand)(const void *with, const char *address, char *out, size_t capacity_bytes);
-    /* Begins an attempt that changes nothing: it asks the provider whether the step would work, and fails with the reason if not. `cancel` ends it.
+    /* Begins an attempt that changes nothing: it asks the provider whether the step would work, and fails with the reason if not.
      * action/checks runs it from time to time. NULL: the action has no check. */
     void (*check)(struct attempt *a);
     bool removes; /* `begin` knows step_removes() */
-    /* As in struct step_method. `cancel` NULL: step_cancel(). */
+    /* Begins an attempt, or ends it at once. It waits by the functions of action/step.h, which also cancel it. */
     void (*begin)(struct attempt *a);
-    void (*cancel)(struct attempt *a);
 };
 
 /* NULL at the end. */

@@ -70,7 +70,6 @@ static void on_sent(void *ctx, struct message_result result, const struct error 
     struct attempt *a = ctx;
     const struct notify_keys *keys = a->with;
 
-    a->self = NULL;
     if (err != NULL && err->status == STATUS_FULL && step_left_ms(a) > 2 * result.rest_ms) {
         step_waits(a, "the rate limit of %s", keys->receiver.to);
         step_sleep(a, result.rest_ms, begin);
@@ -83,6 +82,11 @@ static void on_sent(void *ctx, struct message_result result, const struct error 
     else
         step_end_ok(a, "%s %s", keys->receiver.to,
                     a->checks ? "answers; no message was sent" : "has taken the message");
+}
+
+static void cancel(struct attempt *a)
+{
+    message_cancel(a->awaited);
 }
 
 /* A corrected message needs another id, or its receiver would drop it as a repetition. */
@@ -101,6 +105,7 @@ static void begin(struct attempt *a)
     const char *const values[] = { a->config.name, a->site_name, operation, epoch,
                                    message_time(time, clock_wall_ms()) };
     struct error err = ERROR_NONE;
+    struct message_sending *sending;
 
     text_set(operation, sizeof operation, "%" PRIu64, a->operation);
     text_set(epoch, sizeof epoch, "%" PRIu64, a->epoch);
@@ -113,17 +118,11 @@ static void begin(struct attempt *a)
     if (service_config_step(&a->config, a->takeover)->at == AT_OTHERS) /* or receivers would drop all but one site's */
         text_add(message.id, sizeof message.id, ".%s", a->site_name);
     step_waits(a, "%s to take the message", keys->receiver.to);
-    a->self = message_begin(a->env->http, a->env->allowed, &message, step_left_ms(a), on_sent, a, &err);
-    if (a->self == NULL)
+    sending = message_begin(a->env->http, a->env->allowed, &message, step_left_ms(a), on_sent, a, &err);
+    if (sending == NULL)
         step_end_failed(a, "%s", err.text);
-}
-
-static void cancel(struct attempt *a)
-{
-    if (a->self != NULL)
-        message_cancel(a->self);
     else
-        step_cancel(a);
+        step_await(a, sending, cancel);
 }
 
 static void by_hand(const void *with, const char *site, char *out, size_t capacity_bytes)
@@ -144,5 +143,4 @@ const struct action action_notify = {
     .check = begin,
     .by_hand = by_hand,
     .begin = begin,
-    .cancel = cancel,
 };

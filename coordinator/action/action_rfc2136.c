@@ -71,6 +71,11 @@ static void on_published(void *ctx, const char *server, const struct error *err)
                     a->epoch, keys->ttl_s);
 }
 
+static void cancel(struct attempt *a)
+{
+    rfc2136_cancel(a->awaited);
+}
+
 static void publish(struct attempt *a, const char *address, const struct tsig_key *key)
 {
     const struct dns_keys *keys = a->with;
@@ -95,7 +100,7 @@ static void publish(struct attempt *a, const char *address, const struct tsig_ke
         step_waits(a, "an authority of %s to answer", TEXT_SHORT(keys->name, 64));
     else
         step_waits(a, "an authority of %s to take the update to %s", TEXT_SHORT(keys->name, 64), address);
-    a->self = rfc2136_begin(a->env->loop, a->env->resolver, &request, on_published, a);
+    step_await(a, rfc2136_begin(a->env->loop, a->env->resolver, &request, on_published, a), cancel);
 }
 
 static void begin(struct attempt *a)
@@ -115,11 +120,6 @@ static void begin(struct attempt *a)
     else
         publish(a, address, &key);
     tsig_key_wipe(&key);
-}
-
-static void cancel(struct attempt *a)
-{
-    rfc2136_cancel(a->self);
 }
 
 static void by_hand(const void *with, const char *address, char *out, size_t capacity_bytes)
@@ -150,5 +150,4 @@ const struct action action_rfc2136 = {
     .by_hand = by_hand,
     .check = begin,
     .begin = begin,
-    .cancel = cancel,
 };

@@ -153,7 +153,6 @@ const struct action action_route53 = {
     .by_hand = by_hand,
     .check = route53_step_begin,
     .begin = route53_step_begin,
-    .cancel = route53_step_cancel,
 };
 
 const struct action action_route53_sets = {
@@ -169,5 +168,4 @@ const struct action action_route53_sets = {
     .by_hand = sets_by_hand,
     .check = route53_step_begin,
     .begin = route53_step_begin,
-    .cancel = route53_step_cancel,
 };

@@ -326,7 +326,7 @@ void checks_close(struct checks *c, void (*closed)(void *ctx), void *ctx)
     if (c->greeting != NULL)
         message_cancel(c->greeting);
     else if (c->begun && !c->attempt.ended)
-        exec_cancel(c->config.exec, &c->attempt); /* on_ended continues */
+        step_cancel(&c->attempt); /* on_ended continues */
     else
         on_ended(c);
 }

@@ -11,15 +11,15 @@
 #define SPREADS_US INT64_C(600000000)
 
 /* The built-in steps. A step of the services file is found by its action's name instead. */
-static const struct step_method *const steps[STEP_COUNT] = {
-    [STEP_SEVER] = &step_sever,           [STEP_FENCE] = &step_fence,
-    [STEP_SWITCH_OFF] = &step_switch_off, [STEP_WATCHDOG] = &step_switch_off,
-    [STEP_PROMOTE] = &step_promote,       [STEP_CHECKPOINT] = &step_checkpoint,
-    [STEP_CANARY] = &step_canary,         [STEP_RECONNECT] = &step_reconnect,
-    [STEP_PREPARE] = &step_prepare,       [STEP_RECEIVE] = &step_receive,
-    [STEP_CHECK_HOST] = &step_check_host, [STEP_MAKE_CLONE] = &step_clone,
-    [STEP_DROP_CLONE] = &step_clone,      [STEP_CHECK_BACKUP] = &step_check_backup,
-    [STEP_CATCH_UP] = &step_catch_up,     [STEP_CHECK_SITE] = &step_check_site,
+static void (*const steps[STEP_COUNT])(struct attempt *a) = {
+    [STEP_SEVER] = step_sever,           [STEP_FENCE] = step_fence,
+    [STEP_SWITCH_OFF] = step_switch_off, [STEP_WATCHDOG] = step_switch_off,
+    [STEP_PROMOTE] = step_promote,       [STEP_CHECKPOINT] = step_checkpoint,
+    [STEP_CANARY] = step_canary,         [STEP_RECONNECT] = step_reconnect,
+    [STEP_PREPARE] = step_prepare,       [STEP_RECEIVE] = step_receive,
+    [STEP_CHECK_HOST] = step_check_host, [STEP_MAKE_CLONE] = step_clone,
+    [STEP_DROP_CLONE] = step_clone,      [STEP_CHECK_BACKUP] = step_check_backup,
+    [STEP_CATCH_UP] = step_catch_up,     [STEP_CHECK_SITE] = step_check_site,
 };
 
 struct exec {
@@ -88,7 +88,7 @@ void exec_begin(struct exec *e, struct attempt *a)
     else if (a->step == STEP_CHECK_STEP)
         begin_check(a);
     else
-        steps[a->step]->begin(a);
+        steps[a->step](a);
 }
 
 void exec_check(struct exec *e, struct attempt *a)
@@ -103,20 +103,6 @@ bool exec_change_spreads(const struct exec *e, service_id service)
         if (c->id[0] != '\0' && c->service == service && clock_now_us() - c->taken_us < SPREADS_US)
             return true;
     return false;
-}
-
-void exec_cancel(struct exec *e, struct attempt *a)
-{
-    bool is_action = a->step == STEP_TAKEOVER || a->step == STEP_CHECK_STEP || step_removes(a);
-    void (*cancel)(struct attempt *) =
-        is_action ? action_named(service_config_step(&a->config, a->takeover)->action)->cancel : steps[a->step]->cancel;
-
-    (void)e;
-    a->cancelled = true;
-    if (cancel != NULL)
-        cancel(a);
-    else
-        step_cancel(a);
 }
 
 struct exec *exec_create(const struct step_env *env)

@@ -11,9 +11,8 @@ struct exec *exec_create(const struct step_env *env);
 /* No attempt is under way. */
 void exec_destroy(struct exec *e);
 
-/* The `begin` and `cancel` of struct runner_ops. */
+/* The `begin` of struct runner_ops. Its `cancel` is step_cancel(). */
 void exec_begin(struct exec *e, struct attempt *a);
-void exec_cancel(struct exec *e, struct attempt *a);
 /* Like exec_begin, but runs the `check` of the attempt's action. The action must have one. */
 void exec_check(struct exec *e, struct attempt *a);
 /* True if a DNS provider accepted a change of this service in the last ten minutes and has not yet confirmed that all its servers have it. */

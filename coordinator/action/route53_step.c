@@ -34,7 +34,6 @@ struct route53_step {
     const struct route53_keys *keys;
     const char *address;         /* of the new site; NULL: route53_sets */
     char aim[ADDRESS_MAX_BYTES]; /* the address, or "the set of site-b": for people */
-    struct resolve *resolving;
     enum question question;
     struct step_change change; /* whose status a check asks for */
     struct route53_zone zone;
@@ -144,16 +143,18 @@ static void on_delegation(void *ctx, const struct resolve_result *result, const 
     struct route53_step *r = ctx;
     bool fits = err != NULL && err->status != STATUS_NOT_FOUND;
 
-    r->resolving = NULL;
     for (size_t i = 0; err == NULL && i < result->server_count; i++)
         fits = fits || route53_zone_served_by(&r->zone, result->servers[i]);
-    if (r->a->cancelled)
-        step_end_failed(r->a, "canceled");
-    else if (!fits)
+    if (!fits)
         step_end_failed(r->a, "clients would not see the change: %s is delegated to %s, not to zone %s",
                         name_at(r->keys, r->name), err == NULL ? result->servers[0] : "nobody", r->keys->zone);
     else
         ask(r->a);
+}
+
+static void cancel_delegation(struct attempt *a)
+{
+    resolve_cancel(a->awaited);
 }
 
 /* The sentinel is read first. The change deletes it as it was read, and so fails if another writer came at any time since. */
@@ -167,8 +168,10 @@ static void next_name(struct route53_step *r)
     if (r->a->checks && !route53_zone_holds(&r->zone, r->escaped))
         step_end_failed(r->a, "zone %s is %s, and %s is not in it", r->keys->zone, r->zone.name, r->escaped);
     else if (r->a->checks && !r->zone.is_private && r->keys->server_count == 0)
-        r->resolving = resolve_servers_begin(r->a->env->resolver, name + (name[0] == '*' ? 2 : 0), REQUEST_MS / 2,
-                                             on_delegation, r);
+        step_await(r->a,
+                   resolve_servers_begin(r->a->env->resolver, name + (name[0] == '*' ? 2 : 0), REQUEST_MS / 2,
+                                         on_delegation, r),
+                   cancel_delegation);
     else
         ask(r->a);
 }
@@ -508,14 +511,4 @@ void route53_step_begin(struct attempt *a)
         step_end_failed(a, "%s", err.text);
     else
         wait_for_turn(a);
-}
-
-void route53_step_cancel(struct attempt *a)
-{
-    struct route53_step *r = a->self;
-
-    if (r->resolving != NULL)
-        resolve_cancel(r->resolving);
-    else
-        step_cancel(a);
 }

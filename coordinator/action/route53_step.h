@@ -53,6 +53,5 @@ const char *route53_step_credentials(const struct route53_keys *keys, const stru
 /* The only region for which this endpoint takes signatures (AWS General Reference, "Route 53 endpoints"); NULL: it is none of Route 53's own. */
 const char *route53_step_own_region(const char *endpoint);
 void route53_step_begin(struct attempt *a);
-void route53_step_cancel(struct attempt *a);
 
 #endif

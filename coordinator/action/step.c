@@ -17,10 +17,10 @@
 #define NEWS_PAUSE_MS 50
 
 struct step_work {
-    struct step_pause pause; /* at most one of these four is under way */
-    struct http *http;
-    struct child *program;
-    struct pg *pg;
+    void (*cancel)(struct attempt *a); /* of the operation under way; NULL: the attempt is ending */
+    uv_timer_t timer;
+    struct pg *pg; /* stays open between statements */
+    void (*on_timer)(struct attempt *a);
     step_http_cb on_http;
     step_program_cb on_program;
     step_query_cb on_query;
@@ -28,8 +28,6 @@ struct step_work {
     size_t self_bytes; /* 0: a->self is not from step_self() */
     void (*release)(struct attempt *a);
 };
-
-static void end(struct attempt *a);
 
 static void result_set(struct attempt *a, bool ok, const char *format, va_list args)
     __attribute__((format(printf, 3, 0)));
@@ -65,7 +63,7 @@ void step_end_ok(struct attempt *a, const char *format, ...)
     va_start(args, format);
     result_set(a, true, format, args);
     va_end(args);
-    end(a);
+    step_end(a);
 }
 
 void step_end_failed(struct attempt *a, const char *format, ...)
@@ -75,7 +73,14 @@ void step_end_failed(struct attempt *a, const char *format, ...)
     va_start(args, format);
     result_set(a, false, format, args);
     va_end(args);
-    end(a);
+    step_end(a);
+}
+
+void step_end_cancelled(struct attempt *a)
+{
+    if (!a->result.ok)
+        step_failed(a, "canceled");
+    step_end(a);
 }
 
 void step_waits(struct attempt *a, const char *format, ...)
@@ -143,65 +148,22 @@ enum status step_secret(const struct allowed *allowed, const char *name, const c
     return secret_read(from, out, capacity_bytes, err);
 }
 
-/* ---- a pause ---- */
-
-static void on_pause(uv_timer_t *timer)
-{
-    struct step_pause *p = timer->data;
-
-    p->under_way = false;
-    p->then(p->a);
-}
-
-static void on_pause_closed(uv_handle_t *handle)
-{
-    struct step_pause *p = handle->data;
-
-    p->then(p->a); /* the owner may free p */
-}
-
-void step_pause_init(struct step_pause *p, struct attempt *a)
-{
-    (void)uv_timer_init(a->env->loop, &p->timer); /* never fails */
-    p->timer.data = p;
-    p->a = a;
-}
-
-void step_pause_begin(struct step_pause *p, uint32_t pause_ms, void (*then)(struct attempt *a))
-{
-    p->then = then;
-    p->under_way = true;
-    ASSERT(uv_timer_start(&p->timer, on_pause, pause_ms, 0) == 0);
-}
-
-bool step_pause_stop(struct step_pause *p)
-{
-    bool was = p->under_way;
-
-    p->under_way = false;
-    (void)uv_timer_stop(&p->timer);
-    return was;
-}
-
-void step_pause_close(struct step_pause *p, void (*then)(struct attempt *a))
-{
-    p->then = then;
-    uv_close((uv_handle_t *)&p->timer, on_pause_closed);
-}
-
 /* ---- the operations of a step, their cancel and their end ---- */
 
 static struct step_work *work_of(struct attempt *a)
 {
     if (a->work == NULL) {
         a->work = memory_zeroed(sizeof *a->work);
-        step_pause_init(&a->work->pause, a);
+        (void)uv_timer_init(a->env->loop, &a->work->timer); /* never fails */
+        a->work->timer.data = a;
     }
     return a->work;
 }
 
-static void on_work_closed(struct attempt *a)
+static void on_work_closed(uv_handle_t *timer)
 {
+    struct attempt *a = timer->data;
+
     if (a->work->release != NULL)
         a->work->release(a);
     if (a->work->self_bytes > 0) {
@@ -213,24 +175,32 @@ static void on_work_closed(struct attempt *a)
     attempt_end(a);
 }
 
-static void on_pg_closed(void *ctx)
+void step_end(struct attempt *a)
 {
-    end(ctx);
-}
-
-static void end(struct attempt *a)
-{
-    struct pg *pg = a->work != NULL ? a->work->pg : NULL;
-
     if (a->work == NULL) {
         attempt_end(a);
-    } else if (pg != NULL) {
-        a->work->pg = NULL;
-        pg_destroy(pg, on_pg_closed, a);
-    } else {
-        ASSERT(a->work->http == NULL && a->work->program == NULL);
-        step_pause_close(&a->work->pause, on_work_closed);
+        return;
     }
+    a->work->cancel = NULL;
+    if (a->work->pg != NULL)
+        pg_destroy(a->work->pg, NULL, NULL);
+    uv_close((uv_handle_t *)&a->work->timer, on_work_closed);
+}
+
+void step_await(struct attempt *a, void *awaited, void (*cancel)(struct attempt *a))
+{
+    a->awaited = awaited;
+    work_of(a)->cancel = cancel;
+    if (a->cancelled)
+        cancel(a);
+}
+
+void step_cancel(struct attempt *a)
+{
+    ASSERT(a->work != NULL); /* or the step waits for something that it has not named */
+    a->cancelled = true;
+    if (a->work->cancel != NULL)
+        a->work->cancel(a);
 }
 
 /* False: the attempt was cancelled, and has ended now. */
@@ -238,7 +208,7 @@ static bool goes_on(struct attempt *a)
 {
     if (!a->cancelled)
         return true;
-    step_end_failed(a, "canceled");
+    step_end_cancelled(a);
     return false;
 }
 
@@ -250,10 +220,18 @@ void *step_self(struct attempt *a, size_t size_bytes, void (*release)(struct att
     return a->self;
 }
 
+static void on_timer(uv_timer_t *timer)
+{
+    struct attempt *a = timer->data;
+
+    a->work->on_timer(a);
+}
+
 void step_sleep(struct attempt *a, uint32_t pause_ms, void (*then)(struct attempt *a))
 {
-    if (goes_on(a))
-        step_pause_begin(&work_of(a)->pause, pause_ms, then);
+    work_of(a)->on_timer = then;
+    ASSERT(uv_timer_start(&a->work->timer, on_timer, pause_ms, 0) == 0);
+    step_await(a, NULL, step_end_cancelled); /* which closes the timer */
 }
 
 bool step_awaits_news(struct attempt *a, void (*again)(struct attempt *a))
@@ -269,9 +247,13 @@ static void on_http(void *ctx, const struct http_response *response, const struc
 {
     struct attempt *a = ctx;
 
-    a->work->http = NULL;
     if (goes_on(a))
         a->work->on_http(a, response, err);
+}
+
+static void cancel_http(struct attempt *a)
+{
+    http_cancel(a->awaited);
 }
 
 void step_http(struct attempt *a, const struct http_request *request, step_http_cb then)
@@ -279,14 +261,23 @@ void step_http(struct attempt *a, const struct http_request *request, step_http_
     if (!goes_on(a))
         return;
     work_of(a)->on_http = then;
-    a->work->http = http_begin(a->env->http, request, on_http, a);
+    step_await(a, http_begin(a->env->http, request, on_http, a), cancel_http);
+}
+
+static void cancel_child(struct attempt *a)
+{
+    child_cancel(a->awaited);
+}
+
+void step_await_child(struct attempt *a, struct child *child)
+{
+    step_await(a, child, cancel_child);
 }
 
 static void on_program(void *ctx, const struct error *err)
 {
     struct attempt *a = ctx;
 
-    a->work->program = NULL;
     /* The attempt may have been given up by now, and then its result is shown nowhere. */
     if (err != NULL && err->status == STATUS_UNKNOWN)
         log_event(LOG_LEVEL_WARNING, "program_may_live_on", "service=%s step=%s error=%s", a->config.name, a->name,
@@ -311,7 +302,7 @@ void step_program(struct attempt *a, const struct allowed_program *program, cons
     if (request.deadline_ms > 2 * a->env->child.grace_ms)
         request.deadline_ms -= a->env->child.grace_ms;
     work_of(a)->on_program = then;
-    a->work->program = deploy_command_begin(a->env->loop, &a->env->child, program, &request, on_program, a);
+    step_await_child(a, deploy_command_begin(a->env->loop, &a->env->child, program, &request, on_program, a));
 }
 
 static void on_query(void *ctx, const struct pg_result *result, const struct error *err)
@@ -334,6 +325,11 @@ static void on_connected(void *ctx, const char *sqlstate, const struct error *er
     pg_query_begin(a->work->pg, a->work->statement, NULL, 0, step_left_ms(a), on_query, a);
 }
 
+static void cancel_query(struct attempt *a)
+{
+    pg_cancel(a->work->pg);
+}
+
 void step_query(struct attempt *a, const char *conninfo, const char *options, uint32_t connect_ms,
                 const char *statement, step_query_cb then)
 {
@@ -341,28 +337,12 @@ void step_query(struct attempt *a, const char *conninfo, const char *options, ui
         return;
     work_of(a)->on_query = then;
     a->work->statement = statement;
+    step_await(a, NULL, cancel_query);
     if (a->work->pg != NULL) {
         pg_query_begin(a->work->pg, statement, NULL, 0, step_left_ms(a), on_query, a);
         return;
     }
     a->work->pg = pg_create(a->env->loop);
-    ASSERT(a->work->pg != NULL);
     step_waits(a, "PostgreSQL to take the login");
     pg_connect_begin(a->work->pg, conninfo, options, connect_ms, on_connected, a);
-}
-
-/* When nothing is under way, the attempt is ending already. */
-void step_cancel(struct attempt *a)
-{
-    struct step_work *w = a->work;
-
-    ASSERT(w != NULL);
-    if (w->http != NULL)
-        http_cancel(w->http);
-    else if (w->program != NULL)
-        child_cancel(w->program);
-    else if (step_pause_stop(&w->pause))
-        step_end_failed(a, "canceled");
-    else if (w->pg != NULL)
-        pg_cancel(w->pg);
 }

@@ -77,21 +77,16 @@ struct step_env {
     const char *(*promotion_objection)(void *ctx, const struct attempt *a);
 };
 
-struct step_method {
-    /* Begins, or ends at once by attempt_end(). */
-    void (*begin)(struct attempt *a);
-    /* Called at most once, and only before attempt_end(). The step must call attempt_end() soon. A result that it reports then counts only if it is ok. */
-    void (*cancel)(struct attempt *a);
-};
-
-/* What the step files have in common. */
-
 /* Sets the result's line. */
 void step_ok(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void step_failed(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* The same, and the attempt ends. */
+/* Ends the attempt with the result as it stands. No operation may be under way. */
+void step_end(struct attempt *a);
+/* Both at once. */
 void step_end_ok(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void step_end_failed(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* A success that was set before still counts. */
+void step_end_cancelled(struct attempt *a);
 void step_waits(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The timeout to give an adapter, at least 1. It ends a little before the attempt's deadline, so that the adapter's more exact error is the one reported. */
 uint32_t step_left_ms(const struct attempt *a);
@@ -142,8 +137,8 @@ bool step_address_ready(const struct site_config *here, struct allowed_lack *lac
 enum status step_secret(const struct allowed *allowed, const char *name, const char *host, char *out,
                         size_t capacity_bytes, struct error *err);
 
-/* A step that waits only through the functions below needs no code to cancel or to clean up. It begins one operation at a time; `then` begins
- * the next one or calls step_end_ok() or step_end_failed(), never attempt_end(). Once the attempt is cancelled, beginning an operation ends it. */
+/* A step waits only through the functions below, for one operation at a time. That operation's callback begins the next one, or ends the attempt by
+ * a step_end function. So a cancel always finds what is under way, and an operation that is begun after a cancel is cancelled too. */
 
 /* Zeroed memory in a->self, wiped and freed when the attempt ends. `release` (may be NULL) is called just before that. */
 void *step_self(struct attempt *a, size_t size_bytes, void (*release)(struct attempt *a));
@@ -163,21 +158,11 @@ void step_program(struct attempt *a, const struct allowed_program *program, cons
 typedef void (*step_query_cb)(struct attempt *a, const struct pg_result *result, const struct error *err);
 void step_query(struct attempt *a, const char *conninfo, const char *options, uint32_t connect_ms,
                 const char *statement, step_query_cb then);
-/* The `cancel` of such a step. */
-void step_cancel(struct attempt *a);
+/* For an operation of any other adapter, which has just been begun. `cancel` finds it in a->awaited, and must make its callback come soon. */
+void step_await(struct attempt *a, void *awaited, void (*cancel)(struct attempt *a));
+void step_await_child(struct attempt *a, struct child *child);
 
-/* A look that failed is repeated after a pause, until the attempt's deadline. */
-struct step_pause {
-    uv_timer_t timer;
-    bool under_way; /* libuv 1.50, not 1.44, calls a timer inactive that is due and whose turn has not come */
-    void (*then)(struct attempt *a);
-    struct attempt *a;
-};
-void step_pause_init(struct step_pause *p, struct attempt *a);
-void step_pause_begin(struct step_pause *p, uint32_t pause_ms, void (*then)(struct attempt *a));
-/* True if a pause was under way; its `then` is not called. */
-bool step_pause_stop(struct step_pause *p);
-/* Call this when the step ends. `then` is called once the timer is closed. */
-void step_pause_close(struct step_pause *p, void (*then)(struct attempt *a));
+/* For the attempt's owner: at most once, and only before attempt_end(), which then follows soon. */
+void step_cancel(struct attempt *a);
 
 #endif

@@ -1,10 +1,8 @@
 /* The first acknowledged write at the target, under the new epoch: the canary's row, committed as a client's write is. The guard opens with the
  * holder's first renewal, which may still be on its way: the write is repeated until it is acknowledged. */
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "action/steps.h"
-#include "base/memory.h"
 #include "io/clock.h"
 #include "probe/probe_postgres.h"
 
@@ -13,33 +11,24 @@
 #define WRITE_TIMEOUT_MS 2000
 
 struct canary_step {
-    struct probe *canary; /* NULL: the step is ending */
-    struct step_pause pause;
+    struct probe *canary; /* NULL: a cancel has closed it */
     uint32_t try_count;
 };
 
 static void write_again(struct attempt *a);
 
-static void on_pause_closed(struct attempt *a)
-{
-    free(a->self);
-    attempt_end(a);
-}
-
 static void on_canary_closed(void *ctx)
 {
-    struct canary_step *c = ctx;
-
-    step_pause_close(&c->pause, on_pause_closed);
+    (void)ctx;
 }
 
-static void end(struct canary_step *c)
+static void close_canary(struct attempt *a)
 {
-    struct probe *canary = c->canary;
+    struct canary_step *c = a->self;
 
+    if (c->canary != NULL)
+        c->canary->close(c->canary, on_canary_closed, NULL);
     c->canary = NULL;
-    (void)step_pause_stop(&c->pause);
-    canary->close(canary, on_canary_closed, c);
 }
 
 static void on_write(void *ctx, const struct probe_result *result)
@@ -47,14 +36,15 @@ static void on_write(void *ctx, const struct probe_result *result)
     struct attempt *a = ctx;
     struct canary_step *c = a->self;
 
-    if (result == NULL)
-        return; /* canceled: on_canary_closed continues */
+    if (result == NULL) {
+        step_end_cancelled(a);
+        return;
+    }
     if (result->outcome == PROBE_OK) {
-        step_ok(a,
-                "acknowledged at %s in %" PRId64 " ms under epoch %" PRIu64 ", after %" PRId64 " ms and %" PRIu32 " %s",
-                a->site_name, result->rtt_us / 1000, a->epoch, (clock_now_us() - a->t0_us) / 1000, c->try_count,
-                c->try_count == 1 ? "try" : "tries");
-        end(c);
+        step_end_ok(
+            a, "acknowledged at %s in %" PRId64 " ms under epoch %" PRIu64 ", after %" PRId64 " ms and %" PRIu32 " %s",
+            a->site_name, result->rtt_us / 1000, a->epoch, (clock_now_us() - a->t0_us) / 1000, c->try_count,
+            c->try_count == 1 ? "try" : "tries");
         return;
     }
     if (result->view.guard_closed)
@@ -62,7 +52,7 @@ static void on_write(void *ctx, const struct probe_result *result)
                    a->site_name, a->epoch);
     else
         step_waits(a, "an acknowledged write at %s: %s", a->site_name, result->detail);
-    step_pause_begin(&c->pause, PAUSE_MS, write_again);
+    step_sleep(a, PAUSE_MS, write_again);
 }
 
 static void write_again(struct attempt *a)
@@ -71,9 +61,10 @@ static void write_again(struct attempt *a)
 
     c->try_count++;
     c->canary->begin(c->canary, WRITE_TIMEOUT_MS, a->epoch, on_write, a);
+    step_await(a, NULL, close_canary);
 }
 
-static void begin(struct attempt *a)
+void step_canary(struct attempt *a)
 {
     /* Clients of a synchronous service may have to wait for a standby, which follows only after this step. */
     struct probe_postgres_config config = { .look = POSTGRES_CANARY,
@@ -84,21 +75,8 @@ static void begin(struct attempt *a)
     if (!step_has_local(a))
         return;
     config.conninfo = a->local->conninfo;
-    a->self = c = memory_zeroed(sizeof *c);
+    c = step_self(a, sizeof *c, close_canary);
     c->canary = probe_postgres_create(a->env->loop, &config);
-    step_pause_init(&c->pause, a);
     step_waits(a, "an acknowledged write at %s", a->site_name);
     write_again(a);
 }
-
-static void cancel(struct attempt *a)
-{
-    struct canary_step *c = a->self;
-
-    if (c->canary == NULL)
-        return;
-    step_failed(a, "canceled");
-    end(c);
-}
-
-const struct step_method step_canary = { .begin = begin, .cancel = cancel };

@@ -71,7 +71,7 @@ static void look(struct attempt *a)
     step_query(a, a->local->conninfo, NULL, step_left_ms(a), question, on_answer);
 }
 
-static void begin(struct attempt *a)
+void step_catch_up(struct attempt *a)
 {
     struct catch_up *c;
 
@@ -81,5 +81,3 @@ static void begin(struct attempt *a)
     c->missed_us = clock_now_us();
     look(a);
 }
-
-const struct step_method step_catch_up = { .begin = begin, .cancel = step_cancel };

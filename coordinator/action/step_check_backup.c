@@ -25,7 +25,7 @@ static void on_ended(struct attempt *a, const struct error *err)
         step_end_ok(a, "the newest backup is %s old", text_span(age, (now_s - at_s) * 1000));
 }
 
-static void begin(struct attempt *a)
+void step_check_backup(struct attempt *a)
 {
     struct allowed_lack lack;
     const struct allowed_program *listed = allowed_program(a->env->allowed, a->config.drills.backup_program, &lack);
@@ -39,5 +39,3 @@ static void begin(struct attempt *a)
     program.show_output = true; /* for on_ended: the runner submits the output of actions only */
     step_program(a, &program, listed->show_output ? NULL : "", on_ended);
 }
-
-const struct step_method step_check_backup = { .begin = begin, .cancel = step_cancel };

@@ -29,7 +29,7 @@ static void on_answer(struct attempt *a, const struct pg_result *result, const s
         step_end_ok(a, "node %s is in order, and its server allows promotion and rewind", a->node_name);
 }
 
-static void begin(struct attempt *a)
+void step_check_host(struct attempt *a)
 {
     char finding[DETAIL_MAX_BYTES];
 
@@ -41,5 +41,3 @@ static void begin(struct attempt *a)
     else if (step_has_local(a))
         step_query(a, a->local->conninfo, NULL, step_left_ms(a), question, on_answer);
 }
-
-const struct step_method step_check_host = { .begin = begin, .cancel = step_cancel };

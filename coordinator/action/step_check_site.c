@@ -5,7 +5,6 @@
 #include "action/action.h"
 #include "action/exec.h"
 #include "action/steps.h"
-#include "base/memory.h"
 #include "base/text.h"
 #include "core/plan.h"
 #include "io/clock.h"
@@ -15,8 +14,7 @@
 struct check_site {
     struct runner runner; /* for attempt_end() of `check` alone */
     struct attempt check;
-    struct step_pause pause; /* an action may use its attempt until it returns to the loop */
-    uint8_t place;           /* of the next step */
+    uint8_t place; /* of the next step */
     unsigned passed_count;
     char failed[PHRASE_MAX_BYTES]; /* their names */
     char first_reason[PHRASE_MAX_BYTES];
@@ -35,18 +33,9 @@ static void note_failure(struct check_site *c, const char *step, const char *rea
     text_add(c->failed, sizeof c->failed, "%s%s", c->failed[0] != '\0' ? ", " : "", step);
 }
 
-static void end(struct attempt *a)
+static void cancel_check(struct attempt *a)
 {
-    struct check_site *c = a->self;
-
-    if (a->cancelled)
-        step_failed(a, "canceled");
-    else if (c->failed[0] != '\0')
-        step_failed(a, "check of %s: %s", c->failed, c->first_reason);
-    else
-        step_ok(a, "nothing is in the way of the takeover (%u checked now)", c->passed_count);
-    free(c);
-    attempt_end(a);
+    step_cancel(a->awaited);
 }
 
 /* The attempt is filled as in action/checks. Nothing has moved yet, so everything must have the role that belongs to its site. */
@@ -69,6 +58,7 @@ static void begin_check(struct attempt *a, uint8_t place)
     text_set(check->site_name, sizeof check->site_name, "%s", a->site_name);
     text_set(check->primary_name, sizeof check->primary_name, "%s", a->primary_name);
     step_waits(a, "the check of step %s", check->name);
+    step_await(a, check, cancel_check); /* first, since the check may end at once */
     exec_check(a->env->exec, check);
 }
 
@@ -76,7 +66,7 @@ static void next(struct attempt *a)
 {
     struct check_site *c = a->self;
 
-    while (!a->cancelled && c->place < a->config.takeover_count) {
+    while (c->place < a->config.takeover_count) {
         uint8_t place = c->place++;
         const struct takeover_step *step = &a->config.takeover[place];
         struct allowed_lack lack;
@@ -91,14 +81,25 @@ static void next(struct attempt *a)
             return; /* on_check_ended continues */
         }
     }
-    step_pause_close(&c->pause, end);
+    if (c->failed[0] != '\0')
+        step_end_failed(a, "check of %s: %s", c->failed, c->first_reason);
+    else
+        step_end_ok(a, "nothing is in the way of the takeover (%u checked now)", c->passed_count);
+}
+
+static void free_keys(struct attempt *a)
+{
+    struct check_site *c = a->self;
+
+    free(c->check.with);
+    c->check.with = NULL;
 }
 
 static void take_result(struct attempt *a)
 {
     struct check_site *c = a->self;
 
-    free(c->check.with);
+    free_keys(a);
     if (c->check.result.ok)
         c->passed_count++;
     else
@@ -106,9 +107,10 @@ static void take_result(struct attempt *a)
     next(a);
 }
 
+/* An action may use its attempt until it returns to the loop. */
 static void on_check_ended(void *ctx)
 {
-    step_pause_begin(&((struct check_site *)ctx)->pause, 1, take_result);
+    step_sleep(ctx, 1, take_result);
 }
 
 static void on_server_answer(struct attempt *check, const struct pg_result *result, const struct error *err)
@@ -134,32 +136,17 @@ static void check_server(struct attempt *a)
                                  .t0_us = clock_now_us(),
                                  .deadline_ms = PLAN_CHECK_MS };
     step_waits(a, "PostgreSQL at %s", a->site_name);
+    step_await(a, &c->check, cancel_check);
     step_query(&c->check, a->local->conninfo, NULL, PLAN_CHECK_MS, promote_outage_sql, on_server_answer);
 }
 
-static void begin(struct attempt *a)
+void step_check_site(struct attempt *a)
 {
     struct check_site *c;
 
     if (step_site(a) == NULL || !step_has_local(a))
         return;
-    a->self = c = memory_zeroed(sizeof *c);
-    c->runner.ops = (struct runner_ops){ .ctx = c, .wake = on_check_ended };
-    step_pause_init(&c->pause, a);
+    c = step_self(a, sizeof *c, free_keys);
+    c->runner.ops = (struct runner_ops){ .ctx = a, .wake = on_check_ended };
     check_server(a);
 }
-
-/* Between two checks, next() or end() is about to run. */
-static void cancel(struct attempt *a)
-{
-    struct check_site *c = a->self;
-
-    if (c->check.ended)
-        return;
-    if (c->check.step == STEP_TAKEOVER)
-        exec_cancel(a->env->exec, &c->check);
-    else
-        step_cancel(&c->check);
-}
-
-const struct step_method step_check_site = { .begin = begin, .cancel = cancel };

@@ -15,12 +15,10 @@ static void on_checkpoint(void *ctx, const struct session_result *result, const 
         step_end_ok(a, "checkpoint at %s in %" PRId64 " ms", a->site_name, result->duration_us / 1000);
 }
 
-static void begin(struct attempt *a)
+void step_checkpoint(struct attempt *a)
 {
     if (!step_has_local(a))
         return;
     step_waits(a, "CHECKPOINT at %s", a->site_name);
-    a->self = checkpoint_begin(step_session(a, on_checkpoint));
+    step_await_session(a, checkpoint_begin(step_session(a, on_checkpoint)));
 }
-
-const struct step_method step_checkpoint = { .begin = begin, .cancel = step_session_cancel };

@@ -56,20 +56,13 @@ static void run(struct attempt *a)
 
     step_clone_program(a, program, sizeof program);
     text_set(rate, sizeof rate, "%" PRIu64, local->drill_rate_bytes / 1024);
-    a->self = child_begin(a->env->loop, &config, &request, on_ended, a);
+    step_await_child(a, child_begin(a->env->loop, &config, &request, on_ended, a));
 }
 
-static void begin(struct attempt *a)
+void step_clone(struct attempt *a)
 {
     if (a->step == STEP_DROP_CLONE && a->local != NULL && a->local->drill_dir[0] == '\0')
         step_end_ok(a, "node %s has no drill_dir, and makes no clone", a->node_name);
     else if (step_has_drill_dir(a))
         run(a);
 }
-
-static void cancel(struct attempt *a)
-{
-    child_cancel(a->self);
-}
-
-const struct step_method step_clone = { .begin = begin, .cancel = cancel };

@@ -4,30 +4,14 @@
  * In a switchover the closed server is then shut down in order, and the target receives its last record. So the old server has written nothing that the
  * target lacks, and can follow without a rewind. If the shutdown takes too long, the only cost is a rewind. */
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "action/step_session.h"
 #include "action/steps.h"
-#include "base/memory.h"
 #include "base/text.h"
-#include "fencing/data_dir_job.h"
-#include "fencing/local_fence.h"
 #include "postgres/checkpoint.h"
 #include "postgres/position.h"
 
 #define POSITION_MS_MAX 1000u
-
-struct fence_step { /* exactly one of them is under way, the others are NULL */
-    struct local_fence *fence;
-    struct session *session;
-    struct data_dir_job *job;
-};
-
-static void end(struct attempt *a)
-{
-    free(a->self);
-    attempt_end(a);
-}
 
 /* "epoch 4: guard of instance 3f01... closed, instance 9c22... stopped" */
 static void describe(struct attempt *a, const struct fence_result *r)
@@ -63,30 +47,27 @@ static void on_server_ended(void *ctx, const struct data_dir_state *state, const
     else if (state->end.known)
         a->result.position =
             (struct position){ .known = true, .timeline = state->end.timeline, .lsn = state->end.last_record + 1 };
-    end(a);
+    step_end(a);
 }
 
 /* Shuts the server down for a switchover. A running server is left running if this node would not start it again, or if the switchover is undone. */
 static void end_server(struct attempt *a, bool runs)
 {
-    struct fence_step *f = a->self;
     struct data_dir_order order = { DATA_DIR_END, .directory = a->directory, .timeout_ms = step_left_ms(a) / 2 };
 
-    if (!a->in_order || a->cancelled || (runs && a->local->rejoin[0] == '\0')) {
-        end(a);
+    if (!a->in_order || (runs && a->local->rejoin[0] == '\0')) {
+        step_end(a);
         return;
     }
     step_waits(a, "PostgreSQL of %s to end in order", a->site_name);
-    f->job = data_dir_job_begin(a->env->loop, &order, a->local->data_dir, on_server_ended, a);
+    step_data_dir(a, &order, on_server_ended); /* after a cancel the proof counts all the same */
 }
 
 /* A standby that has received up to this position lacks no acknowledged write that was flushed. In a switchover all of them were. */
 static void on_position(void *ctx, const struct session_result *result, const struct error *err)
 {
     struct attempt *a = ctx;
-    struct fence_step *f = a->self;
 
-    f->session = NULL;
     if (err == NULL && !result->in_recovery) {
         a->result.position = result->position;
         if (result->held_lsn != 0 && !a->in_order)
@@ -97,12 +78,11 @@ static void on_position(void *ctx, const struct session_result *result, const st
 
 static void read_position(struct attempt *a)
 {
-    struct fence_step *f = a->self;
     struct session_request request = step_session(a, on_position);
 
     if (request.timeout_ms > POSITION_MS_MAX) {
         request.timeout_ms = POSITION_MS_MAX;
-        f->session = position_begin(request);
+        step_await_session(a, position_begin(request));
     } else {
         end_server(a, true);
     }
@@ -111,17 +91,14 @@ static void read_position(struct attempt *a)
 static void on_flushed(void *ctx, const struct session_result *result, const struct error *err)
 {
     struct attempt *a = ctx;
-    struct fence_step *f = a->self;
 
     (void)result;
-    f->session = NULL;
     if (err == NULL) {
         read_position(a);
     } else if (err->status == STATUS_TIMED_OUT) {
         /* A shutdown would wait for the same checkpoint, and cannot be taken back. The closed guard can be opened again. */
-        step_failed(a, "the checkpoint after the guard closed takes too long, and so would the shutdown: move when "
-                       "less is written");
-        end(a);
+        step_end_failed(a, "the checkpoint after the guard closed takes too long, and so would the shutdown: move when "
+                           "less is written");
     } else {
         end_server(a, true); /* only the shutdown can give a position now */
     }
@@ -130,13 +107,10 @@ static void on_flushed(void *ctx, const struct session_result *result, const str
 static void on_fenced(void *ctx, const struct fence_result *result, const struct error *err)
 {
     struct attempt *a = ctx;
-    struct fence_step *f = a->self;
     struct session_request request = step_session(a, on_flushed);
 
-    f->fence = NULL;
     if (err != NULL || !result->proven) {
-        step_failed(a, "%s", err != NULL ? err->text : "the servers are not proven stopped or closed");
-        end(a);
+        step_end_failed(a, "%s", err != NULL ? err->text : "the servers are not proven stopped or closed");
         return;
     }
     for (unsigned i = 0; i < a->instance_count; i++)
@@ -148,16 +122,15 @@ static void on_fenced(void *ctx, const struct fence_result *result, const struct
     } else if (a->in_order) {
         /* With synchronous_commit = off a commit is acknowledged before it is written, and lies beyond the server's position until then. */
         request.timeout_ms /= 2;
-        f->session = checkpoint_begin(request);
+        step_await_session(a, checkpoint_begin(request));
     } else {
         read_position(a);
     }
 }
 
-static void begin(struct attempt *a)
+void step_fence(struct attempt *a)
 {
     struct local_fence_request request = { .epoch = a->old_epoch, .timeout_ms = step_left_ms(a) };
-    struct fence_step *f;
 
     if (!step_has_local(a))
         return;
@@ -165,24 +138,7 @@ static void begin(struct attempt *a)
     request.directory = a->directory;
     request.guard_socket = a->local->guard_socket;
     request.stop = a->stops || a->local->guard_socket[0] == '\0';
-    a->self = f = memory_zeroed(sizeof *f);
     step_waits(a, "proof that the servers of %s opened in epoch %" PRIu64 " are stopped or closed", a->site_name,
                a->old_epoch);
-    f->fence = local_fence_begin(a->env->loop, &request, on_fenced, a);
+    step_await_fence(a, local_fence_begin(a->env->loop, &request, on_fenced, a));
 }
-
-static void cancel(struct attempt *a)
-{
-    struct fence_step *f = a->self;
-
-    if (f->fence != NULL) {
-        local_fence_cancel(f->fence);
-    } else if (f->session != NULL) {
-        session_cancel(f->session);
-    } else {
-        data_dir_job_abandon(f->job);
-        end(a); /* the proof counts all the same */
-    }
-}
-
-const struct step_method step_fence = { .begin = begin, .cancel = cancel };

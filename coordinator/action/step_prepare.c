@@ -2,15 +2,12 @@
  * its next start. Then a checkpoint leaves little to write at the shutdown. A failure here ends the switchover before any client has noticed it.
  * Writes go on during a checkpoint, so a long checkpoint is followed by another one, which has less to do. */
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "action/rejoiner.h"
 #include "action/step_session.h"
 #include "action/steps.h"
 #include "base/check.h"
-#include "base/memory.h"
 #include "base/text.h"
-#include "fencing/local_fence.h"
 #include "postgres/checkpoint.h"
 
 #define CHECK_MS_MAX 5000u
@@ -18,48 +15,31 @@
 #define SHORT_US (100 * INT64_C(1000))
 #define LONG_US (5 * INT64_C(1000000)) /* half of the time for which a switchover may refuse writes */
 
-struct prepare_step { /* the first that is not NULL is under way */
-    struct local_fence *check;
-    struct child *trial;
-    struct session *checkpoint;
-    unsigned checkpoint_count;
-};
-
-static void end(struct attempt *a)
-{
-    free(a->self);
-    attempt_end(a);
-}
-
 static void on_checkpoint(void *ctx, const struct session_result *result, const struct error *err)
 {
     struct attempt *a = ctx;
-    struct prepare_step *p = a->self;
+    unsigned *checkpoint_count = a->self;
 
-    if (err == NULL && result->duration_us > SHORT_US && ++p->checkpoint_count < CHECKPOINTS_MAX) {
-        p->checkpoint = checkpoint_begin(step_session(a, on_checkpoint));
-        return;
-    }
     if (err != NULL)
-        step_failed(a, "%s", err->text);
+        step_end_failed(a, "%s", err->text);
+    else if (result->duration_us > SHORT_US && ++*checkpoint_count < CHECKPOINTS_MAX)
+        step_await_session(a, checkpoint_begin(step_session(a, on_checkpoint)));
     else if (result->duration_us > LONG_US) /* a shutdown cannot be taken back */
-        step_failed(a, "a checkpoint takes %" PRId64 " s, and so would the shutdown: move when less is written",
-                    result->duration_us / 1000000);
+        step_end_failed(a, "a checkpoint takes %" PRId64 " s, and so would the shutdown: move when less is written",
+                        result->duration_us / 1000000);
     else
-        step_ok(a, "the primary can be closed, and the last checkpoint took %" PRId64 " ms",
-                result->duration_us / 1000);
-    end(a);
+        step_end_ok(a, "the primary can be closed, and the last checkpoint took %" PRId64 " ms",
+                    result->duration_us / 1000);
 }
 
 static void begin_checkpoints(struct attempt *a)
 {
-    struct prepare_step *p = a->self;
-
+    (void)step_self(a, sizeof(unsigned), NULL);
     step_waits(a, "CHECKPOINT at %s", a->site_name);
     if (a->local->rejoin[0] != '\0') /* only then does the fence shut the server down */
-        p->checkpoint = checkpoint_before_shutdown_begin(step_session(a, on_checkpoint));
+        step_await_session(a, checkpoint_before_shutdown_begin(step_session(a, on_checkpoint)));
     else
-        p->checkpoint = checkpoint_begin(step_session(a, on_checkpoint));
+        step_await_session(a, checkpoint_begin(step_session(a, on_checkpoint)));
 }
 
 static bool must_rejoin(const struct attempt *a)
@@ -79,41 +59,35 @@ static const struct site_config *target_of(const struct attempt *a)
 static void on_tried(void *ctx, const struct child_result *result, const struct error *err)
 {
     struct attempt *a = ctx;
-    struct prepare_step *p = a->self;
     char reason[ERROR_TEXT_MAX];
 
-    p->trial = NULL;
-    if (err == NULL && rejoiner_follows_a_switchover(result) && !a->cancelled) { /* also just before a cancel */
+    if (err == NULL && rejoiner_follows_a_switchover(result)) {
         begin_checkpoints(a);
         return;
     }
     rejoiner_reason(result, reason, sizeof reason);
-    step_failed(a, "this server could not follow %s: %s", TEXT_SHORT(target_of(a)->host, 40),
-                err != NULL    ? err->text
-                : a->cancelled ? "cancelled"
-                               : reason);
-    end(a);
+    step_end_failed(a, "this server could not follow %s: %s", TEXT_SHORT(target_of(a)->host, 40),
+                    err != NULL ? err->text : reason);
 }
 
 static void on_checked(void *ctx, const struct fence_result *result, const struct error *err)
 {
     struct attempt *a = ctx;
-    struct prepare_step *p = a->self;
+    struct child *trial;
 
     (void)result;
-    p->check = NULL;
     if (err != NULL) {
-        step_failed(a, "%s", err->text);
-        end(a);
+        step_end_failed(a, "%s", err->text);
         return;
     }
     /* A person often changes a setting just before a move, so the trial of ten minutes ago will not do. */
-    if (must_rejoin(a))
-        p->trial = a->env->rejoin_trial(a->env->ctx, a, target_of(a), on_tried);
-    if (p->trial != NULL)
-        step_waits(a, "the check that the server of %s could follow the new primary", a->site_name);
-    else
+    trial = must_rejoin(a) ? a->env->rejoin_trial(a->env->ctx, a, target_of(a), on_tried) : NULL;
+    if (trial == NULL) {
         begin_checkpoints(a);
+        return;
+    }
+    step_waits(a, "the check that the server of %s could follow the new primary", a->site_name);
+    step_await_child(a, trial);
 }
 
 /* This node can make its server a standby after the move. False: the attempt has failed and ended. */
@@ -138,10 +112,9 @@ static bool can_follow(struct attempt *a)
     return false;
 }
 
-static void begin(struct attempt *a)
+void step_prepare(struct attempt *a)
 {
     struct local_fence_request request = { .check_only = true, .child = a->env->child, .timeout_ms = CHECK_MS_MAX };
-    struct prepare_step *p;
 
     if (!step_has_local(a))
         return;
@@ -156,21 +129,6 @@ static void begin(struct attempt *a)
     request.data_dir = a->local->data_dir;
     request.bin_dir = a->local->bin_dir;
     request.guard_socket = a->local->guard_socket;
-    a->self = p = memory_zeroed(sizeof *p);
     step_waits(a, "the check that the server of %s can be closed", a->site_name);
-    p->check = local_fence_begin(a->env->loop, &request, on_checked, a);
+    step_await_fence(a, local_fence_begin(a->env->loop, &request, on_checked, a));
 }
-
-static void cancel(struct attempt *a)
-{
-    struct prepare_step *p = a->self;
-
-    if (p->check != NULL)
-        local_fence_cancel(p->check);
-    else if (p->trial != NULL)
-        child_cancel(p->trial);
-    else
-        session_cancel(p->checkpoint);
-}
-
-const struct step_method step_prepare = { .begin = begin, .cancel = cancel };

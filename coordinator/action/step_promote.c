@@ -2,13 +2,9 @@
  * Order: the guard says that it enforces -> the guard's process belongs to our server -> timeline numbers are reserved, so that the new timeline gets
  * the number from the log -> the applied state still gives this site the right. The last check runs in the same turn of the loop in which the promotion
  * begins. The promotion then makes sure that it meets the same life of the server. */
-#include <stdlib.h>
-
 #include "action/step_session.h"
 #include "action/steps.h"
-#include "base/memory.h"
 #include "core/promotion.h"
-#include "fencing/data_dir_job.h"
 #include "fencing/guard_client.h"
 #include "postgres/position.h"
 #include "postgres/promote.h"
@@ -16,36 +12,16 @@
 #define GUARD_TIMEOUT_MS 2000
 
 struct promote_step {
-    struct attempt *a;
     struct guard_client *guard;
-    struct data_dir_job *job; /* NULL: not under way */
-    struct session *promote;  /* likewise */
     struct data_dir_order reserve;
     instance_id instance; /* of the guard that has answered */
-    bool ending;
 };
-
-static void on_guard_gone(void *ctx)
-{
-    struct promote_step *p = ctx;
-    struct attempt *a = p->a;
-
-    free(p);
-    attempt_end(a);
-}
-
-static void end(struct promote_step *p)
-{
-    p->ending = true;
-    guard_client_destroy(p->guard, on_guard_gone, p);
-}
 
 static void on_promoted(void *ctx, const struct session_result *result, const struct error *err)
 {
     struct attempt *a = ctx;
     struct promote_step *p = a->self;
 
-    p->promote = NULL;
     if (err == NULL)
         a->result.position = result->position; /* the report reads where the replay has ended */
     if (err != NULL)
@@ -57,7 +33,7 @@ static void on_promoted(void *ctx, const struct session_result *result, const st
         step_ok(a, "promoted in %" PRId64 " ms: timeline %" PRIu32 " at " LSN_FORMAT "%s", result->duration_us / 1000,
                 result->position.timeline, LSN_ARGS(result->position.lsn),
                 p->reserve.next > p->reserve.timeline + 1 ? "; a number was skipped, so take a new base backup" : "");
-    end(p);
+    step_end(a);
 }
 
 static void on_replay(void *ctx, uint64_t left_kb)
@@ -72,42 +48,35 @@ static void on_replay(void *ctx, uint64_t left_kb)
 
 static void on_reserved(void *ctx, const struct data_dir_state *state, const struct error *err)
 {
-    struct promote_step *p = ctx;
-    struct attempt *a = p->a;
+    struct attempt *a = ctx;
+    const struct promote_step *p = a->self;
     const char *right = a->env->promotion_objection(a->env->ctx, a);
+    struct session_request request = step_session(a, on_promoted);
 
     (void)state;
-    p->job = NULL;
     if (err != NULL) {
-        step_failed(a, "timeline %" PRIu32 " cannot be kept for site %s: %s", a->timeline, a->site_name, err->text);
-        end(p);
+        step_end_failed(a, "timeline %" PRIu32 " cannot be kept for site %s: %s", a->timeline, a->site_name, err->text);
     } else if (right != NULL) {
-        step_failed(a, "not promoted at %s in epoch %" PRIu64 ": %s", a->site_name, a->epoch, right);
-        end(p);
+        step_end_failed(a, "not promoted at %s in epoch %" PRIu64 ": %s", a->site_name, a->epoch, right);
     } else {
-        struct session_request request = step_session(a, on_promoted);
-
         request.replays = on_replay;
         on_replay(a, 0);
-        p->promote = promote_begin(request, p->instance);
+        step_await_session(a, promote_begin(request, p->instance));
     }
 }
 
 /* Another server with the same lease_guard.socket, a clone for example, may have answered in place of ours, and ours may enforce nothing. */
 static void on_looked(void *ctx, const struct data_dir_state *state, const struct error *err)
 {
-    struct promote_step *p = ctx;
-    struct attempt *a = p->a;
+    struct attempt *a = ctx;
+    const struct promote_step *p = a->self;
 
     (void)state;
-    p->job = NULL;
-    if (err != NULL) {
-        step_failed(a, "what answers at %s is not lease_guard of the server in %s: %s", a->local->guard_socket,
-                    a->local->data_dir, err->text);
-        end(p);
-        return;
-    }
-    p->job = data_dir_job_begin(a->env->loop, &p->reserve, a->local->data_dir, on_reserved, p);
+    if (err != NULL)
+        step_end_failed(a, "what answers at %s is not lease_guard of the server in %s: %s", a->local->guard_socket,
+                        a->local->data_dir, err->text);
+    else
+        step_data_dir(a, &p->reserve, on_reserved);
 }
 
 /* True: the attempt has failed. */
@@ -145,25 +114,35 @@ static bool has_flaw(struct attempt *a, const struct guard_answer *answer)
 
 static void on_guard(void *ctx, const struct guard_answer *answer, const struct error *err)
 {
-    struct promote_step *p = ctx;
-    struct attempt *a = p->a;
+    struct attempt *a = ctx;
+    struct promote_step *p = a->self;
 
-    if (err != NULL)
-        step_failed(a, "lease_guard of %s does not say that it is enforcing: %s", a->site_name, err->text);
-    else if (a->cancelled)
-        step_failed(a, "canceled");
-    else if (!has_flaw(a, answer)) {
+    if (err != NULL) {
+        step_end_failed(a, "lease_guard of %s does not say that it is enforcing: %s", a->site_name, err->text);
+    } else if (has_flaw(a, answer)) {
+        step_end(a);
+    } else {
         p->instance = answer->status.instance;
         p->reserve = (struct data_dir_order){ DATA_DIR_RESERVE, .timeline = answer->status.timeline,
                                               .next = answer->status.in_recovery ? a->timeline : 0 };
-        p->job = data_dir_job_begin(a->env->loop, &(struct data_dir_order){ DATA_DIR_HOLDS, .pid = answer->peer_pid },
-                                    a->local->data_dir, on_looked, p);
+        step_data_dir(a, &(struct data_dir_order){ DATA_DIR_HOLDS, .pid = answer->peer_pid }, on_looked);
     }
-    if (p->job == NULL)
-        end(p);
 }
 
-static void begin(struct attempt *a)
+static void cancel_question(struct attempt *a)
+{
+    guard_client_cancel(a->awaited);
+}
+
+static void release(struct attempt *a)
+{
+    const struct promote_step *p = a->self;
+
+    if (p->guard != NULL)
+        guard_client_destroy(p->guard, NULL, NULL);
+}
+
+void step_promote(struct attempt *a)
 {
     struct promote_step *p;
 
@@ -176,32 +155,13 @@ static void begin(struct attempt *a)
                         a->site_name, a->node_name);
         return;
     }
-    p = memory_zeroed(sizeof *p);
-    p->a = a;
+    p = step_self(a, sizeof *p, release);
     p->guard = guard_client_create(a->env->loop, a->local->guard_socket);
     if (p->guard == NULL) {
-        free(p);
         step_end_failed(a, "%s is no path for a socket", a->local->guard_socket);
         return;
     }
-    a->self = p;
     step_waits(a, "lease_guard of %s to answer", a->site_name);
-    guard_status_begin(p->guard, GUARD_TIMEOUT_MS, on_guard, p);
+    guard_status_begin(p->guard, GUARD_TIMEOUT_MS, on_guard, a);
+    step_await(a, p->guard, cancel_question);
 }
-
-static void cancel(struct attempt *a)
-{
-    struct promote_step *p = a->self;
-
-    if (p->job != NULL) {
-        data_dir_job_abandon(p->job);
-        p->job = NULL;
-        step_failed(a, "canceled");
-        end(p);
-    } else if (p->promote != NULL)
-        session_cancel(p->promote);
-    else if (!p->ending)
-        guard_client_cancel(p->guard);
-}
-
-const struct step_method step_promote = { .begin = begin, .cancel = cancel };

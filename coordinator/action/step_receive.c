@@ -15,7 +15,7 @@ static void on_position(void *ctx, const struct session_result *result, const st
     } else if (result->position.lsn < a->fenced_lsn) {
         step_failed(a, "%" PRIu64 " bytes are missing", a->fenced_lsn - result->position.lsn);
         step_waits(a, "%s to receive the rest: %s", a->site_name, a->result.detail); /* shown if the attempt is late */
-        attempt_end(a);
+        step_end(a);
     } else {
         a->result.position = result->position;
         a->result.position.gap_known = true;
@@ -24,12 +24,10 @@ static void on_position(void *ctx, const struct session_result *result, const st
     }
 }
 
-static void begin(struct attempt *a)
+void step_receive(struct attempt *a)
 {
     if (!step_has_local(a))
         return;
     step_waits(a, "%s to receive what the old primary wrote before it ended", a->site_name);
-    a->self = position_await_begin(step_session(a, on_position), a->fenced_lsn, a->deadline_ms);
+    step_await_session(a, position_await_begin(step_session(a, on_position), a->fenced_lsn, a->deadline_ms));
 }
-
-const struct step_method step_receive = { .begin = begin, .cancel = step_session_cancel };

@@ -1,7 +1,5 @@
 #include "action/step_session.h"
 
-#include "fencing/data_dir_job.h"
-
 static void on_looked(void *ctx, const struct data_dir_state *state, const struct error *err)
 {
     struct session *s = ctx;
@@ -41,4 +39,38 @@ struct session_request step_session(struct attempt *a, session_cb done)
                                      .timeout_ms = step_left_ms(a),
                                      .done = done,
                                      .ctx = a };
+}
+
+static void cancel_session(struct attempt *a)
+{
+    session_cancel(a->awaited);
+}
+
+void step_await_session(struct attempt *a, struct session *session)
+{
+    step_await(a, session, cancel_session);
+}
+
+static void cancel_fence(struct attempt *a)
+{
+    local_fence_cancel(a->awaited);
+}
+
+void step_await_fence(struct attempt *a, struct local_fence *fence)
+{
+    step_await(a, fence, cancel_fence);
+}
+
+static void cancel_job(struct attempt *a)
+{
+    data_dir_job_abandon(a->awaited);
+    step_end_cancelled(a);
+}
+
+void step_data_dir(struct attempt *a, const struct data_dir_order *order, data_dir_job_cb then)
+{
+    if (a->cancelled)
+        step_end_cancelled(a);
+    else
+        step_await(a, data_dir_job_begin(a->env->loop, order, a->local->data_dir, then, a), cancel_job);
 }

@@ -31,7 +31,7 @@ static void on_old_primary(void *ctx, const struct session_result *result, const
     if (err != NULL) {
         step_end_failed(a, "%s", err->text);
     } else if (result->in_recovery) {
-        attempt_end(a); /* a standby after all: the failure that on_severed has set stands */
+        step_end(a); /* a standby after all: the failure that on_severed has set stands */
     } else {
         a->result.position = result->position;
         a->result.position.replayed_lsn = 0;
@@ -51,10 +51,10 @@ static void on_severed(void *ctx, const struct session_result *result, const str
     if (err != NULL) {
         step_failed(a, "%s", err->text);
         /* An old primary is refused, since it receives nothing. A person may force its promotion, which needs its position. */
-        if (err->status == STATUS_REFUSED && !a->cancelled)
-            a->self = position_begin(step_session(a, on_old_primary));
+        if (err->status == STATUS_REFUSED)
+            step_await_session(a, position_begin(step_session(a, on_old_primary)));
         else
-            attempt_end(a);
+            step_end(a);
         return;
     }
     *p = result->position;
@@ -75,24 +75,19 @@ static void sever_now(struct attempt *a)
     char path[SAVED_PATH_MAX_BYTES];
 
     step_waits(a, "the WAL receiver of %s to end and its position to be read", a->site_name);
-    a->self =
-        sever_begin(step_session(a, on_severed), saved_file(a, path), a->slot, a->confirmed_lsn, a->awaits_replay);
+    step_await_session(
+        a, sever_begin(step_session(a, on_severed), saved_file(a, path), a->slot, a->confirmed_lsn, a->awaits_replay));
 }
 
 /* The outcome does not matter: if something is wrong with the server, sever reports it. */
 static void on_caught_up(void *ctx, const struct session_result *result, const struct error *err)
 {
-    struct attempt *a = ctx;
-
     (void)result;
     (void)err;
-    if (a->cancelled)
-        step_end_failed(a, "canceled");
-    else
-        sever_now(a);
+    sever_now(ctx);
 }
 
-static void begin_sever(struct attempt *a)
+void step_sever(struct attempt *a)
 {
     if (!step_has_local(a))
         return;
@@ -101,7 +96,7 @@ static void begin_sever(struct attempt *a)
         return;
     }
     step_waits(a, "%s to receive what the old primary wrote before it was closed", a->site_name);
-    a->self = position_await_begin(step_session(a, on_caught_up), a->fenced_lsn, a->receive_ms);
+    step_await_session(a, position_await_begin(step_session(a, on_caught_up), a->fenced_lsn, a->receive_ms));
 }
 
 static void on_reconnected(void *ctx, const struct session_result *result, const struct error *err)
@@ -114,15 +109,12 @@ static void on_reconnected(void *ctx, const struct session_result *result, const
                     result->receiver_streaming ? ": it streams" : "");
 }
 
-static void begin_reconnect(struct attempt *a)
+void step_reconnect(struct attempt *a)
 {
     char path[SAVED_PATH_MAX_BYTES];
 
     if (!step_has_local(a))
         return;
     step_waits(a, "PostgreSQL at %s to take its WAL receiver's settings back", a->site_name);
-    a->self = unsever_begin(step_session(a, on_reconnected), saved_file(a, path));
+    step_await_session(a, unsever_begin(step_session(a, on_reconnected), saved_file(a, path)));
 }
-
-const struct step_method step_sever = { .begin = begin_sever, .cancel = step_session_cancel };
-const struct step_method step_reconnect = { .begin = begin_reconnect, .cancel = step_session_cancel };

@@ -4,12 +4,10 @@
  * machine as off. Otherwise every agent must read off, since a machine runs on any one of its power supplies.
  * The step `watchdog` only gives the order, at the machine itself, where nothing can read the reset back. */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "action/fence_program.h"
 #include "action/steps.h"
-#include "base/memory.h"
 #include "base/text.h"
 #include "core/plan.h"
 #include "io/clock.h"
@@ -34,7 +32,16 @@ struct switch_off {
 };
 
 static void ask(struct device *d, enum phase phase);
-static void cancel(struct attempt *a);
+
+static void cancel(struct attempt *a)
+{
+    struct switch_off *o = a->self;
+
+    o->cancelled = true; /* an agent may just have succeeded: it gets no further order */
+    for (unsigned i = 0; i < o->count; i++)
+        if (o->devices[i].child != NULL)
+            child_cancel(o->devices[i].child);
+}
 
 static void end(struct switch_off *o)
 {
@@ -50,8 +57,7 @@ static void end(struct switch_off *o)
         step_ok(a, "the machine of %s is off, %s %s, after %" PRId64 " ms", a->site_name,
                 o->done_count > 1 ? "say" : "says", names, (clock_now_us() - a->t0_us) / 1000);
     a->result.machine = o->proven ? a->machine : 0;
-    free(o);
-    attempt_end(a);
+    step_end(a);
 }
 
 static bool succeeded(enum phase phase, const struct child_result *result)
@@ -122,7 +128,7 @@ static void ask(struct device *d, enum phase phase)
                                  left_ms < PLAN_AGENT_CALL_MS ? left_ms : PLAN_AGENT_CALL_MS, on_ended, d);
 }
 
-static void begin(struct attempt *a)
+void step_switch_off(struct attempt *a)
 {
     const struct site_config *old = step_site(a);
     struct allowed_lack lack;
@@ -132,7 +138,7 @@ static void begin(struct attempt *a)
     if (old == NULL)
         return;
     second = a->second_level && old->switch_off_else_count > 0;
-    o = memory_zeroed(sizeof *o);
+    o = step_self(a, sizeof *o, NULL);
     *o = (struct switch_off){ .a = a, .count = second ? old->switch_off_else_count : 1u };
     for (unsigned i = 0; i < o->count; i++) {
         const char *name = a->step == STEP_WATCHDOG ? old->watchdog_program
@@ -141,24 +147,11 @@ static void begin(struct attempt *a)
 
         o->devices[i] = (struct device){ .level = o, .program = allowed_program(a->env->allowed, name, &lack) };
         if (o->devices[i].program == NULL) {
-            free(o);
             step_end_failed(a, "%s: %s", lack.what, lack.fix);
             return;
         }
     }
-    a->self = o;
     for (unsigned i = 0; i < o->count; i++)
         ask(&o->devices[i], PHASE_CHECK);
+    step_await(a, NULL, cancel);
 }
-
-static void cancel(struct attempt *a)
-{
-    struct switch_off *o = a->self;
-
-    o->cancelled = true; /* an agent may just have succeeded: it gets no further order */
-    for (unsigned i = 0; i < o->count; i++)
-        if (o->devices[i].child != NULL)
-            child_cancel(o->devices[i].child);
-}
-
-const struct step_method step_switch_off = { .begin = begin, .cancel = cancel };

@@ -4,8 +4,20 @@
 
 #include "action/step.h"
 
-extern const struct step_method step_catch_up, step_prepare, step_receive, step_sever, step_fence, step_switch_off,
-    step_promote, step_checkpoint, step_canary, step_reconnect, step_clone, step_check_host, step_check_backup,
-    step_check_site;
+/* Each is like the `begin` of struct action. */
+void step_canary(struct attempt *a);
+void step_catch_up(struct attempt *a);
+void step_check_backup(struct attempt *a);
+void step_check_host(struct attempt *a);
+void step_check_site(struct attempt *a);
+void step_checkpoint(struct attempt *a);
+void step_clone(struct attempt *a);
+void step_fence(struct attempt *a);
+void step_prepare(struct attempt *a);
+void step_promote(struct attempt *a);
+void step_receive(struct attempt *a);
+void step_reconnect(struct attempt *a);
+void step_sever(struct attempt *a);
+void step_switch_off(struct attempt *a);
 
 #endif

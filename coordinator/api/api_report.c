@@ -43,7 +43,7 @@ static int64_t span(int64_t from_ms, int64_t to_ms)
     return from_ms != 0 && to_ms != 0 ? to_ms - from_ms : -1;
 }
 
-static int64_t step_end(const struct operation *op, enum step step)
+static int64_t step_ended_ms(const struct operation *op, enum step step)
 {
     const struct step_run *run = operation_run(op, step, SITE_NONE);
     return run != NULL && run->state == RUN_DONE ? run->ended_ms : 0;
@@ -80,7 +80,7 @@ static void put_span(struct json_t *o, const char *key, int64_t ms)
 /* Each span of the operation, for people and their objectives. */
 static struct json_t *view_phases(const struct operation *op)
 {
-    const int64_t prepared_ms = step_end(op, STEP_PREPARE), written_ms = step_end(op, STEP_CANARY);
+    const int64_t prepared_ms = step_ended_ms(op, STEP_PREPARE), written_ms = step_ended_ms(op, STEP_CANARY);
     struct json_t *o = json_make_object();
 
     put_span(o, "detection_ms", op->kind == OPERATION_FAILOVER ? span(op->renewed_ms, op->detected_ms) : -1);
@@ -161,7 +161,7 @@ static struct json_t *view_link(const struct state *s, uint32_t number)
 
 static void put_move(struct json_t *o, const struct state *s, const struct operation *op)
 {
-    int64_t written_ms = step_end(op, STEP_CANARY);
+    int64_t written_ms = step_ended_ms(op, STEP_CANARY);
     /* The end of a lease that was not enforced says nothing of when writes ended. */
     int64_t closed_ms = op->new_epoch != 0 && !op->unleased ? operation_closed_since(op) : 0;
     bool loss_known;

@@ -162,7 +162,8 @@ static void begin_step(void *ctx, struct attempt *a)
 
 static void cancel_step(void *ctx, struct attempt *a)
 {
-    exec_cancel(((struct daemon *)ctx)->exec, a);
+    (void)ctx;
+    step_cancel(a);
 }
 
 /* --- what the rooms ask of the node --- */

@@ -56,7 +56,8 @@ struct attempt {
     char waits_for[PHRASE_MAX_BYTES]; /* now; goes into the detail at the deadline */
     char output[OUTPUT_MAX_BYTES];    /* the last line of its program, where that may be shown */
     struct step_result result;
-    void *self;             /* the step's own memory; the step frees it before attempt_end() */
+    void *self;             /* the step's own memory: step_self() */
+    void *awaited;          /* the operation that is under way: step_await() */
     void *with;             /* the action's keys; freed with the attempt */
     struct step_work *work; /* what action/step runs for it; NULL: nothing */
     const struct step_env *env;

@@ -142,7 +142,7 @@ static void receive_says_what_is_missing(uint64_t received_lsn, bool stalled)
     struct session *s;
 
     begin_after_fence(node_b, STEP_RECEIVE, 1000 * received_lsn);
-    for (s = node_b->runner.attempts->self; !s->result.position.known;)
+    for (s = node_b->runner.attempts->awaited; !s->result.position.known;)
         turn(node_b);
     *(stalled ? &node_b->runner.attempts->deadline_ms : &s->timeout_ms) = 0;
     r = result_of(node_b);
@@ -152,19 +152,31 @@ static void receive_says_what_is_missing(uint64_t received_lsn, bool stalled)
                     999 * received_lsn);
 }
 
-static void prepare_ends_a_trial_that_hangs(struct rig_node *node)
+static void prepare_before_a_trial_that_hangs(struct rig_node *node)
 {
-    trial_argv = (const char *const[]){ "sleep", "3600", NULL };
+    static const char *const hangs[] = { "sleep", "3600", NULL };
+
+    trial_argv = hangs;
     operation()->run_count = 1;
     operation()->runs[0] = (struct step_run){
         .step = STEP_PREPARE, .site = SITE_A, .state = RUN_ASSIGNED, .attempt = 1, .node = NODE_A, .epoch = OLD_EPOCH
     };
     submitted = false;
-    for (follow(node); strstr(node->runner.attempts->waits_for, "could follow") == NULL;)
+    follow(node);
+}
+
+static void prepare_ends_a_trial_that_hangs(struct rig_node *node)
+{
+    prepare_before_a_trial_that_hangs(node);
+    while (strstr(node->runner.attempts->waits_for, "could follow") == NULL)
         turn(node);
     node->runner.attempts->deadline_ms = 0;
     assert_false(result_of(node)->ok);
     assert_detail(&last.result, "could follow the new primary");
+    /* A cancel may come when the first check is already ending, and succeeds all the same. */
+    prepare_before_a_trial_that_hangs(node);
+    node->runner.attempts->cancelled = true;
+    assert_detail(result_of(node), "was canceled");
     trial_argv = NULL;
 }
 

@@ -311,7 +311,8 @@ static void begin(void *ctx, struct attempt *a)
 
 static void cancel(void *ctx, struct attempt *a)
 {
-    exec_cancel(((struct rig_node *)ctx)->exec, a);
+    (void)ctx;
+    step_cancel(a);
 }
 
 static void wake(void *ctx)

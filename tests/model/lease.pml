@@ -466,7 +466,7 @@ inline abort()
 
 /* The old site's node has applied the assignment; every server of the epoch is stopped or its guard closed for it. A server that is stopped is one
  * that restarts later. c: coordinator/core/leader_steps.c leader_steps_next; coordinator/core/fsm_step.c fsm_step_assign; coordinator/node/runner.c begin_assigned;
- * coordinator/action/step_fence.c begin on_fenced; fencing/local_fence.c guard_is_closed prove_all; fencing/lease_guard/guard_rules.c guard_rules_close */
+ * coordinator/action/step_fence.c step_fence on_fenced; fencing/local_fence.c guard_is_closed prove_all; fencing/lease_guard/guard_rules.c guard_rules_close */
 inline fence_runs()
 {
     running && fence != NAMES_NEWEST && IS_MEMBER(primary) ->
