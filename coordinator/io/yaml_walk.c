@@ -37,6 +37,13 @@ static bool is_null(struct fy_node *node)
     return text == NULL || text[0] == '\0' || strcmp(text, "~") == 0 || strcmp(text, "null") == 0;
 }
 
+static void refuse_value(struct yaml *y, const struct field *field, struct place place, const struct error *err)
+{
+    if (shape_hides(field->shape) && y->hidden_count < YAML_ERRORS_MAX)
+        y->hidden_lines[y->hidden_count++] = place.line;
+    yaml_mistake(y, place, "%s", err->text);
+}
+
 static void wrong_type(struct yaml *y, const struct field *field, struct fy_node *node, struct place place)
 {
     char expected[FIELD_EXPECTED_MAX_BYTES], text[SHOWN_MAX + 4], got[SHOWN_MAX + 6];
@@ -49,9 +56,10 @@ static void wrong_type(struct yaml *y, const struct field *field, struct fy_node
                        is_null(node)               ? "nothing"
                        : fy_node_is_mapping(node)  ? "a mapping"
                        : fy_node_is_sequence(node) ? "a list"
+                       : shape_hides(field->shape) ? "another text"
                                                    : got,
                        &err);
-    yaml_mistake(y, place, "%s", err.text);
+    refuse_value(y, field, place, &err);
 }
 
 /* `text` is where the lines of a block begin. They belong to it only if they are indented deeper than its key or its dash. */
@@ -157,13 +165,6 @@ static void store_enum(struct yaml *y, const struct field *field, const char *te
     yaml_mistake(y, place, "key '%s': unknown word '%s'; expected %s%s%s%s", field->key, TEXT_SHORT(text, 40), expected,
                  nearest != NULL ? "; did you mean '" : "", nearest != NULL ? nearest : "",
                  nearest != NULL ? "'?" : "");
-}
-
-static void refuse_value(struct yaml *y, const struct field *field, struct place place, const struct error *err)
-{
-    if (shape_hides(field->shape) && y->hidden_count < YAML_ERRORS_MAX)
-        y->hidden_lines[y->hidden_count++] = place.line;
-    yaml_mistake(y, place, "%s", err->text);
 }
 
 /* One scalar; `node` is NULL for a fallback, whose text our own tables hold. */

@@ -88,3 +88,25 @@ TEST(the_clusters_of_a_host_have_a_kubeconfig)
     expect(HEAD "kubernetes:\n  - { name: dr, config: /etc/a }\n  - { name: dr, config: /etc/b }\n",
            "9:13: cluster 'dr' stands twice under kubernetes\n");
 }
+
+/* A running coordd logs the first mistake of its file. */
+TEST(a_secret_in_a_value_of_the_wrong_type_is_not_repeated)
+{
+    static const char *const texts[] = {
+        HEAD "programs:\n  - { name: a, run: [ /bin/a ], environment: PGPASSWORD=hunter2 }\n",
+        HEAD "programs:\n  - { name: a, run: [ /bin/a ], options: { password: hunter2 } }\n",
+    };
+
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        struct yaml *y = yaml_from_bytes("n.yaml", texts[i], strlen(texts[i]));
+        char *report;
+
+        memset(&node, 0, sizeof node);
+        config_read(&node, y);
+        report = yaml_report(y);
+        assert_says(report, "expected a list");
+        assert_null(strstr(report, "hunter2"));
+        free(report);
+        yaml_destroy(y);
+    }
+}
