@@ -177,12 +177,16 @@ static void finish(struct receipt *r)
     r->closed(r->ctx);
 }
 
+static void work_begin(struct receipt *r, uv_loop_t *loop);
+
 static void on_worked(uv_work_t *work, int status)
 {
     struct receipt *r = work->data;
     (void)status; /* nobody cancels it */
     r->work_runs = false;
-    if (r->closing)
+    if (r->closing && r->work_index < r->stored_index)
+        work_begin(r, work->loop); /* more was stored while a tick's write was under way */
+    else if (r->closing)
         finish(r);
     else if (r->work_errno != 0)
         r->failed(r->ctx, strerror(r->work_errno));

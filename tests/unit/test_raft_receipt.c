@@ -118,6 +118,16 @@ TEST(a_write_under_way_does_not_undo_a_lowering)
     }
 }
 
+TEST(closing_writes_what_was_stored_during_the_last_write)
+{
+    receipt_stored(&receipt, 20);
+    receipt_tick(&receipt, &loop);
+    receipt_stored(&receipt, 33);
+    receipt_close(&receipt, &loop, on_closed, NULL);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(on_disk().last_index, 33);
+}
+
 TEST(closing_writes_what_is_due)
 {
     receipt_stored(&receipt, 33);
