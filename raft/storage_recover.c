@@ -104,33 +104,16 @@ enum status storage_uv_end(const char *data_dir, bool uses_log, struct storage_e
     return STATUS_OK;
 }
 
-static void on_receipt_failed(void *ctx, const char *reason)
-{
-    (void)ctx, (void)reason; /* nothing is written in the background here */
-}
-
-static void on_receipt_closed(void *ctx)
-{
-    (void)ctx;
-}
-
 /* The receipt is lowered first, as in a node that runs (raft/receipt.h). */
 static enum status receipt_lower_to(const struct storage_uv *storage, uint64_t last_index, struct error *err)
 {
-    struct receipt receipt;
-    uv_loop_t loop;
-    if (uv_loop_init(&loop) != 0)
-        return error_set(err, STATUS_FAILED, "no event loop");
-    enum status status = receipt_open(&receipt, storage->receipt_path, on_receipt_failed, NULL, err);
-    if (status == STATUS_OK) {
-        int wrong = receipt_lower(&receipt, last_index);
-        if (wrong != 0)
-            status = error_set(err, STATUS_FAILED, "%s: %s", storage->receipt_path, strerror(wrong));
-        receipt_close(&receipt, &loop, on_receipt_closed, NULL);
-        uv_run(&loop, UV_RUN_DEFAULT);
-    }
-    (void)uv_loop_close(&loop);
-    return status;
+    struct receipt_content content;
+    if (receipt_read(storage->receipt_path, &content, err) != STATUS_OK)
+        return err->status;
+    if (content.last_index <= last_index)
+        return STATUS_OK;
+    content.last_index = last_index;
+    return receipt_create(storage->receipt_path, &content, err);
 }
 
 static void on_cut_failed(void *ctx, const char *reason)
