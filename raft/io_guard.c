@@ -257,18 +257,6 @@ static int guard_load(struct raft_io *outer, raft_term *term, raft_id *voted_for
     return guard_set_term(outer, ++*term);
 }
 
-static int guard_bootstrap(struct raft_io *outer, const struct raft_configuration *conf)
-{
-    struct io_guard *g = guard_of(outer);
-    return mirrored(g, g->config.inner->bootstrap(g->config.inner, conf));
-}
-
-static int guard_recover(struct raft_io *outer, const struct raft_configuration *conf)
-{
-    struct io_guard *g = guard_of(outer);
-    return mirrored(g, g->config.inner->recover(g->config.inner, conf));
-}
-
 static int guard_set_term(struct raft_io *outer, raft_term term)
 {
     struct io_guard *g = guard_of(outer);
@@ -553,8 +541,7 @@ void io_guard_init(struct io_guard *g, const struct io_guard_config *config)
     g->outer.close = guard_close;
     g->outer.load = guard_load;
     g->outer.start = guard_start;
-    g->outer.bootstrap = guard_bootstrap;
-    g->outer.recover = guard_recover;
+    g->outer.bootstrap = g->outer.recover = NULL; /* both are done at a stopped node, without libraft's core */
     g->outer.set_term = guard_set_term;
     g->outer.set_vote = guard_set_vote;
     g->outer.send = guard_send;
