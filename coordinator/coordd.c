@@ -300,7 +300,7 @@ int main(int argc, char **argv)
         free(sample);
         return EXIT_SUCCESS;
     }
-    if (!take_options(argc, argv, &line) || !text_has_word("run bootstrap join quarantine recover", verb)) {
+    if (!text_has_word("run bootstrap join quarantine recover", verb) || !take_options(argc, argv, &line)) {
         (void)fputs(usage, stderr);
         return EXIT_USAGE;
     }
