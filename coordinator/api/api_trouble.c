@@ -255,6 +255,8 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
     struct api_node node = api_self(api);
     struct api_judgement judgement, host = judge_host(&node, (struct api_judgement){ .health = API_OK });
     struct api_trouble remark = { .text = "" };
+    /* Its open connections go on, but one that is reset in the disaster would be lost for good. */
+    bool cannot_reconnect = node.distrusted != NULL || api_judge_certificates(&node).health == API_CRITICAL;
 
     memset(out, 0, sizeof *out);
     if (host.health == API_CRITICAL || node.distrusted != NULL) /* an old warning must not hide these */
@@ -267,7 +269,7 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
         if (!found.s->services[i].present)
             continue;
         now = api_promises_of(api, (service_id)i);
-        out->services[i] = found.services[i] || node.distrusted != NULL ||
+        out->services[i] = found.services[i] || cannot_reconnect ||
                            lag_matters(found.s, &found.s->services[i], &node) || now.trouble[0] != '\0';
         take(out, now.trouble);
         take(&remark, now.remark);

@@ -355,6 +355,22 @@ TEST(a_missing_authority_is_a_warning_about_every_service)
     assert_true(told.services[0]);
 }
 
+TEST(a_certificate_that_has_ended_is_a_warning_about_every_service_and_one_that_ends_soon_is_not)
+{
+    int64_t now_s = clock_wall_ms() / 1000;
+    struct api_trouble told;
+
+    host =
+        (struct api_node){ .tls = true, .validity = { .certificate_end_s = now_s - 1, .authority_end_s = 2 * now_s } };
+    service_trouble = "";
+    tell_others(&told);
+    assert_true(told.services[0]);
+    host.validity.certificate_end_s = now_s + 10 * 86400;
+    tell_others(&told);
+    assert_string_not_equal(told.text, "");
+    assert_false(told.services[0]);
+}
+
 TEST(a_voter_that_is_behind_warns_the_others_about_every_service)
 {
     struct api_trouble told;
