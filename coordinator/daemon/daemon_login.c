@@ -221,8 +221,15 @@ void daemon_try_login(struct daemon_guard *guard, const char *slot)
 {
     int64_t now_us = clock_now_us();
 
-    if (now_us < guard->login_due_us || pg_is_busy(guard->login) || guard->login_look != NULL)
+    if (now_us < guard->login_due_us || pg_is_busy(guard->login))
         return;
+    /* The findings of the last test would stand for ever, and a fence would hang in the same look. */
+    if (guard->login_look != NULL) {
+        text_set(
+            guard->flaw, sizeof guard->flaw,
+            "coordd's look at data_dir and /proc hangs; find the process in state D with ps, and what it waits for");
+        return;
+    }
     /* A login that hangs keeps its place at the server even after it was given up. */
     if (guard->login_failures >= LOGIN_FAILURES && pg_is_late(guard->login)) {
         pg_await_begin(guard->login, LOGIN_HANGS_MS, on_login_late, guard);

@@ -68,3 +68,22 @@ TEST(a_remark_that_fails_does_not_end_the_test_and_is_told_the_second_time)
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&loop), 0);
 }
+
+TEST(a_look_that_holds_the_next_test_up_is_a_warning)
+{
+    static struct daemon_guard guard;
+    uv_loop_t loop;
+
+    assert_int_equal(uv_loop_init(&loop), 0);
+    guard.login = pg_create(&loop);
+    guard.login_look = (struct data_dir_job *)&guard; /* any that has not ended */
+    guard.login_due_us = INT64_MAX;
+    daemon_try_login(&guard, "");
+    assert_string_equal(guard.flaw, "");
+    guard.login_due_us = 0;
+    daemon_try_login(&guard, "");
+    assert_says(guard.flaw, "hangs");
+    pg_destroy(guard.login, NULL, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
