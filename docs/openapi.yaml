@@ -887,6 +887,8 @@ components:
       type: object
       properties:
         service: { type: string }
+        mode: { type: string, enum: [ auto, propose, shadow ] }
+        health: { type: string, enum: [ ok, warning, critical ], description: "with summary and way_out, as in Service" }
         summary: { type: string }
         way_out: { type: [ string, "null" ] }
         primary: { type: [ string, "null" ] }
@@ -903,6 +905,9 @@ components:
         hold_down_ms: { type: integer, description: "the primary's site is down for this long before the failover starts" }
         waits_for: { type: [ string, "null" ], description: "what the failover waits for before it promotes, and for how long: mostly the end of the primary's lease" }
         gates: { type: array, items: { $ref: "#/components/schemas/Gate" }, description: "as in Why" }
+        health: { type: string, enum: [ ok, warning, critical ], description: "as in Why" }
+        summary: { type: string }
+        way_out: { type: [ string, "null" ] }
         steps:
           type: array
           description: each one stands behind those that it waits for

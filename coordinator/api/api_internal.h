@@ -129,6 +129,8 @@ struct api_judgement {
     char summary[480];
     char way_out[API_WAY_OUT_MAX_BYTES];
 };
+/* Puts "health", "summary" and "way_out", and returns `object`. */
+struct json_t *api_put_judgement(struct json_t *object, struct api_judgement judgement);
 void api_judge(const struct state *s, service_id service, const struct api_promises *promises, int64_t now_ms,
                struct api_judgement *out);
 /* Sets the health and replaces the summary. */

@@ -174,9 +174,12 @@ void api_get_plan(const struct api_call *c)
 {
     struct api_node self = api_self(c->api);
     struct json_t *plan = api_view_plan(c->s, c->service, &self, api_now_ms(c->api));
+    struct api_promises promises = api_promises_of(c->api, c->service);
+    struct api_judgement judgement;
 
+    api_judge(c->s, c->service, &promises, api_now_ms(c->api), &judgement);
     if (plan != NULL)
-        api_answer(c->x, 200, plan);
+        api_answer(c->x, 200, api_put_judgement(plan, judgement));
     else
         api_refuse(c->x, STATUS_REFUSED, "coordctl status", "%s has no primary yet, or no other site: nothing can move",
                    c->svc->config.name);

@@ -400,7 +400,7 @@ static struct json_t *view_promises(const struct api_promises *promises)
 }
 
 /* Returns `o`. */
-static struct json_t *put_judgement(struct json_t *o, struct api_judgement judgement)
+struct json_t *api_put_judgement(struct json_t *o, struct api_judgement judgement)
 {
     static const char *const words[] = { "ok", "warning", "critical" };
 
@@ -445,7 +445,7 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
     json_put_text(o, "also", strstr(judgement.summary, promises.trouble) == NULL ? promises.trouble : NULL);
     if (judgement.health != API_OK && judgement.way_out[0] == '\0')
         text_set(judgement.way_out, sizeof judgement.way_out, "coordctl why %s", svc->config.name);
-    return put_judgement(o, judgement);
+    return api_put_judgement(o, judgement);
 }
 
 void api_get_why(const struct api_call *c)
@@ -462,8 +462,8 @@ void api_get_why(const struct api_call *c)
 
     api_judge(s, service, &promises, now_ms, &judgement);
     json_put_text(o, "service", c->svc->config.name);
-    json_put_text(o, "summary", judgement.summary);
-    api_put_text(o, "way_out", judgement.way_out);
+    json_put_text(o, "mode", mode_word(c->svc->config.mode));
+    (void)api_put_judgement(o, judgement);
     put_site(o, "primary", s, c->svc->primary);
     put_site(o, "target", s, target);
     /* Before the first lease there is no primary to lose, and the gates would take the future primary for a standby. */
@@ -537,7 +537,7 @@ static struct json_t *view_identities(const struct api_node *node)
     struct aws_look look;
 
     for (unsigned i = 0; node->aws != NULL && aws_look(node->aws, i, &look); i++) {
-        struct json_t *o = put_judgement(json_make_object(), api_judge_identity(&look));
+        struct json_t *o = api_put_judgement(json_make_object(), api_judge_identity(&look));
 
         json_put_text(o, "from", look.from);
         json_put_text(o, "source", look.source);
@@ -552,9 +552,9 @@ static struct json_t *view_self(const struct state *s, const struct api_node *no
 {
     struct api_judgement lack;
     unsigned lack_count = api_judge_missing(s, node, &lack);
-    struct json_t *o = json_make_object(), *missing = put_judgement(json_make_object(), lack);
-    struct json_t *certificates = put_judgement(json_make_object(), api_judge_certificates(node));
-    struct json_t *disk = put_judgement(json_make_object(), api_judge_disk(node));
+    struct json_t *o = json_make_object(), *missing = api_put_judgement(json_make_object(), lack);
+    struct json_t *certificates = api_put_judgement(json_make_object(), api_judge_certificates(node));
+    struct json_t *disk = api_put_judgement(json_make_object(), api_judge_disk(node));
 
     json_put_int(certificates, "certificate_end_s", node->validity.certificate_end_s);
     json_put_int(certificates, "authority_end_s", node->validity.authority_end_s);

@@ -121,6 +121,8 @@ static void print_plan(const struct ctl *ctl, const struct json_t *plan)
 
     ctl_print(ctl, "%s: what a failover from %s to %s would do now\n", ctl_word(plan, "service"),
               ctl_word(plan, "primary"), ctl_word(plan, "target"));
+    if (!ctl_is(plan, "health", "ok"))
+        ctl_print(ctl, "  %s: %s\n", ctl_word(plan, "health"), ctl_word(plan, "summary"));
     ctl_gates(ctl, plan);
     ctl_print(ctl, "\nIf nothing blocks it, it %s when %s is down%s%s. Then it waits for %s.\n",
               ctl_is(plan, "mode", "propose") ? "waits for your approval" : "starts", ctl_word(plan, "primary"),

@@ -365,15 +365,21 @@ void ctl_gates(const struct ctl *ctl, const struct json_t *why)
 {
     const struct json_t *gates = json_look(why, "gates");
     size_t count = json_item_count(gates), blocking = 0;
+    const char *yes = ctl_is(why, "mode", "propose") ? "after your approval" : "yes";
+    bool is_ok = ctl_is(why, "health", "ok");
     const char *separator = "  ok      none of these blocks: ";
 
     for (size_t i = 0; i < count; i++)
         blocking += ctl_gate_blocks(json_item(gates, i)) ? 1 : 0;
     if (count == 0)
         return;
-    ctl_print(ctl, "\nIf %s is lost, does the service move to %s by itself? %s\n", ctl_word(why, "primary"),
-              ctl_word(why, "target"),
-              blocking > 0 ? ctl_paint(ctl, CTL_RED, "NO").text : ctl_paint(ctl, CTL_GREEN, "yes").text);
+    ctl_print(ctl, "\nIf %s is lost, does the service move to %s by itself? ", ctl_word(why, "primary"),
+              ctl_word(why, "target"));
+    if (blocking > 0)
+        ctl_print(ctl, "%s\n", ctl_paint(ctl, CTL_RED, "NO").text);
+    else /* the gates know only the log, and a host's own findings are in the health */
+        ctl_print(ctl, "%s%s\n", ctl_paint(ctl, is_ok ? CTL_GREEN : CTL_YELLOW, yes).text,
+                  is_ok ? "" : ", but see the status above");
     for (size_t i = 0; i < count; i++)
         if (ctl_gate_blocks(json_item(gates, i)))
             ctl_print(ctl, "  %s  %-10s  %s\n", ctl_paint(ctl, CTL_RED, "BLOCKS").text,
@@ -390,7 +396,6 @@ void ctl_gates(const struct ctl *ctl, const struct json_t *why)
 /* Lists the failovers that mode shadow would have started. */
 static void print_shadow(const struct ctl *ctl, const struct json_t *lines)
 {
-
     for (size_t i = 0; i < json_item_count(lines); i++) {
         const struct json_t *line = json_item(lines, i);
 

@@ -211,8 +211,7 @@ static const struct allowed nothing_allowed;
 static void hook_node(void *ctx, struct api_node *out)
 {
     (void)ctx;
-    *out = (struct api_node){ .id = 3, .name = "c1", .site = "site-c", .role = "leader", .term = 7 };
-    out->tls = true;
+    *out = (struct api_node){ .id = 3, .name = "c1", .site = "site-c", .role = "leader", .term = 7, .tls = true };
     out->signer = child.tls;
     out->validity = (struct tls_validity){ .certificate_end_s = 4102444800, .authority_end_s = 4102444801 };
     out->connections = (struct transport_counters){ .accepted = 4, .refused_certificate = 5, .refused_hello = 6 };
@@ -243,6 +242,7 @@ static void hook_promises(void *ctx, service_id service, struct api_promises *ou
 {
     (void)ctx;
     out->serving = serving_now(&hook_state(NULL)->services[service], SEEN, 0);
+    text_set(out->trouble, sizeof out->trouble, "%s", child.mode == FIXTURE_TROUBLED ? "a trouble of this host" : "");
 }
 
 static bool hook_place_known(void *ctx, service_id service)

@@ -29,6 +29,7 @@ enum fixture_mode {
     FIXTURE_UNHEEDING, /* READY, but Raft keeps every vote; in a pause the guard waits for a standby, and stays open after it */
     FIXTURE_RECOVERED, /* READY, with the epochs of a third generation */
     FIXTURE_BEHIND,    /* READY, at a follower that never applies what was answered */
+    FIXTURE_TROUBLED,  /* READY, but this host has a finding that the log does not know */
     FIXTURE_MISLED,    /* READY, but a false leader adds a node of its own instead of the one that was asked for */
 };
 

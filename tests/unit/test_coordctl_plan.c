@@ -75,6 +75,24 @@ TEST(what_waits_for_a_person_says_so)
     assert_says(out, "\n- fence at site-a"); /* what it would do all the same */
 }
 
+TEST(a_failover_that_needs_an_approval_is_not_said_to_start_by_itself)
+{
+    api_fixture_begin(FIXTURE_READY);
+    change_services("mode: auto", "mode: propose");
+    assert_int_equal(run("plan"), 0);
+    assert_says(out, "by itself? after your approval\n");
+    assert_int_equal(run("why"), 0);
+    assert_says(out, "by itself? after your approval\n");
+}
+
+TEST(what_only_a_host_has_found_stands_above_the_yes)
+{
+    api_fixture_begin(FIXTURE_TROUBLED);
+    assert_int_equal(run("plan"), 0);
+    assert_says(out, "\n  warning: a trouble of this host\n\nIf site-a is lost");
+    assert_says(out, "by itself? yes, but see the status above\n");
+}
+
 TEST(a_program_gets_the_answer_as_it_came)
 {
     api_fixture_begin(FIXTURE_READY);
