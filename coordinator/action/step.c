@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "deploy/deploy_command.h"
 #include "io/clock.h"
-#include "io/http_client.h"
 #include "io/log.h"
 #include "io/secret.h"
 

@@ -6,6 +6,7 @@
 #include "action/local_server.h"
 #include "io/allowed.h"
 #include "io/child.h"
+#include "io/http_client.h"
 #include "io/pg.h"
 #include "io/resolve.h"
 #include "node/attempt.h"
@@ -15,12 +16,8 @@
 #include <stdint.h>
 #include <uv.h>
 
-/* io/http_client.h is not included: its struct http_request clashes with that of io/http_server.h. */
 struct aws;
 struct exec;
-struct http_client;
-struct http_request;
-struct http_response;
 
 #define STEP_CHANGES_MAX 32 /* further changes are not tracked */
 

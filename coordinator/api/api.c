@@ -229,7 +229,7 @@ void api_applied(struct api *api)
         api_submissions_look(api);
 }
 
-static void follow_events(struct api *api, struct http_exchange *x, const struct http_request *request, uint64_t since,
+static void follow_events(struct api *api, struct http_exchange *x, const struct http_incoming *request, uint64_t since,
                           service_id service)
 {
     const struct tls_identity *who = &request->identity;

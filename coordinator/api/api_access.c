@@ -33,7 +33,7 @@ static bool user_name(uint32_t uid, char *out, size_t capacity)
 }
 
 /* "alice", "node 3", "root"; for the audit and the log. */
-static void name_of(const struct http_request *request, char out[TLS_IDENTITY_TEXT_MAX_BYTES])
+static void name_of(const struct http_incoming *request, char out[TLS_IDENTITY_TEXT_MAX_BYTES])
 {
     text_set(out, TLS_IDENTITY_TEXT_MAX_BYTES, "nobody");
     if (request->identity.name[0] != '\0')
@@ -44,7 +44,7 @@ static void name_of(const struct http_request *request, char out[TLS_IDENTITY_TE
         text_set(out, TLS_IDENTITY_TEXT_MAX_BYTES, "uid %" PRIu32, request->peer_uid);
 }
 
-void api_who(const struct http_request *request, char out[WHO_MAX_BYTES])
+void api_who(const struct http_incoming *request, char out[WHO_MAX_BYTES])
 {
     char name[TLS_IDENTITY_TEXT_MAX_BYTES];
 
@@ -69,7 +69,7 @@ static bool is_member(const struct api *api, node_id id)
     return false;
 }
 
-static enum api_role role_of(const struct api *api, const struct http_request *request)
+static enum api_role role_of(const struct api *api, const struct http_incoming *request)
 {
     if (request->way == HTTP_LOCAL) /* checked again here, in case somebody has widened the socket's file mode */
         return request->peer_known &&
@@ -113,7 +113,7 @@ void api_connection_refused(void *ctx, const char *address, const char *why)
     note(api, "api_connection_refused", address, why);
 }
 
-void api_note_refusal(struct api *api, const struct http_request *request, const char *reason)
+void api_note_refusal(struct api *api, const struct http_incoming *request, const char *reason)
 {
     api->refused_requests++;
     note(api, "api_request_refused", request->address, reason);
@@ -121,7 +121,7 @@ void api_note_refusal(struct api *api, const struct http_request *request, const
 
 bool api_allowed(const struct api_call *c, enum api_role needed)
 {
-    const struct http_request *request = c->request;
+    const struct http_incoming *request = c->request;
     static const char *const ways_out[] = {
         [HTTP_LOCAL] = "run coordctl as root, as coordd's account, or as a member of the group of the node's socket",
         [HTTP_SECURE] = ("a client certificate of the cluster's authority: coordctl pki client DIR NAME --role viewer, "

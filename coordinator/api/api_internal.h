@@ -38,7 +38,7 @@ enum api_role { API_NOBODY, API_VIEWER, API_OPERATOR };
 struct api_call {
     struct api *api;
     struct http_exchange *x;
-    const struct http_request *request;
+    const struct http_incoming *request;
     char path[HTTP_TARGET_MAX_BYTES + 1];
     const char *part[API_SEGMENTS_MAX]; /* of the path: "v1", "services", "app", "why" */
     size_t part_count;
@@ -68,7 +68,7 @@ void api_refuse(struct http_exchange *x, enum status status, const char *fix, co
 struct json_t *api_error(enum status status, const char *fix, const char *message);
 
 /* api_routes.c: the handler of the HTTP server; `ctx` is the api. */
-void api_route(void *ctx, struct http_exchange *x, const struct http_request *request);
+void api_route(void *ctx, struct http_exchange *x, const struct http_incoming *request);
 
 void api_get_healthz(const struct api_call *c);
 void api_get_primary(const struct api_call *c);
@@ -83,11 +83,11 @@ int api_primary(const struct api *api, service_id service, const char *site_name
 
 /* api_access.c: who the client is, and what the client may do. */
 /* "root@", as the kernel says; "alice", as the certificate says. The leader adds this node's name (core/admission). */
-void api_who(const struct http_request *request, char out[WHO_MAX_BYTES]);
+void api_who(const struct http_incoming *request, char out[WHO_MAX_BYTES]);
 /* False: the request was answered with 403, counted and logged. */
 bool api_allowed(const struct api_call *c, enum api_role needed);
 /* Counts and logs a refused request. */
-void api_note_refusal(struct api *api, const struct http_request *request, const char *reason);
+void api_note_refusal(struct api *api, const struct http_incoming *request, const char *reason);
 void api_connection_refused(void *ctx, const char *address, const char *why); /* `ctx` is the api */
 
 /* api_view.c: the applied state as JSON. Each api_view_* gives. */

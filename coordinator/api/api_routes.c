@@ -140,7 +140,7 @@ static bool is_starting(const struct api_call *c)
     return node.starting;
 }
 
-void api_route(void *ctx, struct http_exchange *x, const struct http_request *request)
+void api_route(void *ctx, struct http_exchange *x, const struct http_incoming *request)
 {
     struct api_call c = { .api = ctx, .x = x, .request = request, .s = api_state(ctx), .service = SERVICE_NONE };
     char methods[METHODS_MAX_BYTES] = "";

@@ -34,7 +34,7 @@ struct http_parameter {
 enum http_way { HTTP_LOCAL, HTTP_SECURE, HTTP_OPEN };
 
 /* Borrowed until the handler returns. */
-struct http_request {
+struct http_incoming {
     const char *method; /* "GET" */
     const char *path;   /* decoded, begins with '/', without the query; no NUL, and no '/' that was encoded */
     const struct http_parameter *parameters;
@@ -52,13 +52,13 @@ struct http_request {
 };
 
 /* The value of a query parameter, or NULL. */
-const char *http_parameter(const struct http_request *request, const char *key);
+const char *http_parameter(const struct http_incoming *request, const char *key);
 
 /* A request that waits for its answer; valid until http_answer, http_stream_end or on_gone. */
 struct http_exchange;
 
 /* Must answer: now or later, exactly once. If the peer has gone meanwhile, the answer is dropped. */
-typedef void (*http_handler)(void *ctx, struct http_exchange *exchange, const struct http_request *request);
+typedef void (*http_handler)(void *ctx, struct http_exchange *exchange, const struct http_incoming *request);
 
 struct http_server_options {
     uint32_t request_timeout_ms;   /* from a request's first byte to its last; 0: 10 s */

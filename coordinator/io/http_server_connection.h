@@ -53,7 +53,7 @@ struct connection {
     size_t ahead_bytes;
     size_t queue_bytes; /* not yet taken by the peer, when the timer last looked */
     struct http_exchange *exchange;
-    struct http_request request;
+    struct http_incoming request;
 };
 
 struct http_listener {

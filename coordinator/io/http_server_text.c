@@ -66,7 +66,7 @@ bool http_target_parse(struct http_target *target)
     return true;
 }
 
-const char *http_parameter(const struct http_request *request, const char *key)
+const char *http_parameter(const struct http_incoming *request, const char *key)
 {
     for (size_t i = 0; i < request->parameter_count; i++)
         if (strcmp(request->parameters[i].key, key) == 0)

@@ -20,7 +20,7 @@ static void on_gone(void *ctx)
     stream = NULL;
 }
 
-static void on_request(void *ctx, struct http_exchange *x, const struct http_request *r)
+static void on_request(void *ctx, struct http_exchange *x, const struct http_incoming *r)
 {
     (void)ctx;
     ASSERT(r->path[0] == '/' && strlen(r->path) <= HTTP_TARGET_MAX_BYTES && r->method[0] != '\0');

@@ -30,7 +30,7 @@ static void on_gone(void *ctx)
     kept = NULL;
 }
 
-static void handler(void *ctx, struct http_exchange *x, const struct http_request *request)
+static void handler(void *ctx, struct http_exchange *x, const struct http_incoming *request)
 {
     char body[700];
     const char *value = http_parameter(request, "key");
