@@ -16,6 +16,7 @@
 #include "io/aws_identity.h"
 #include "io/tls.h"
 #include "node/serving.h"
+#include "probe/prober.h"
 #include "raft/space.h"
 #include "raft/transport_counters.h"
 
@@ -112,20 +113,14 @@ struct api_seat { /* in Raft's own member list, as this node has it */
     uint64_t lag;   /* entries that the member has not acknowledged */
 };
 
-struct api_lag { /* of a standby, as this node sees it */
-    uint64_t bytes;
-    int64_t ms;
-    bool current; /* false: from before this node lost sight of one of the two servers */
-};
-
 struct api_hooks {
     void *ctx;
     const struct state *(*state)(void *ctx); /* what this node has applied; borrowed for the call */
     void (*node)(void *ctx, struct api_node *out);
     void (*promises)(void *ctx, service_id service, struct api_promises *out);
     bool (*place_known)(void *ctx, service_id service); /* the service is where state() has it (node/serving.h) */
-    bool (*lag)(void *ctx, service_id service, site_id site, struct api_lag *out); /* false: not known here */
-    size_t (*seats)(void *ctx, struct api_seat *out, size_t capacity);             /* NULL: not known */
+    bool (*lag)(void *ctx, service_id service, site_id site, struct prober_lag *out); /* false: not known here */
+    size_t (*seats)(void *ctx, struct api_seat *out, size_t capacity);                /* NULL: not known */
     /* Proposes here or forwards to the leader. `done` exactly once, later (never before this returns), also when nothing was sent. Borrows
      * `command` for the call. at_ms is not set: the leader stamps it. */
     void (*submit)(void *ctx, const struct command *command, unsigned deadline_ms, submitted_cb done, void *done_ctx);

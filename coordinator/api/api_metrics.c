@@ -143,7 +143,7 @@ static void print_ready(FILE *out, const struct api *api, service_id service, si
 
 static void print_lag_bytes(FILE *out, const struct api *api, service_id service, site_id site, const char *line)
 {
-    struct api_lag lag;
+    struct prober_lag lag;
 
     if (api->hooks.lag(api->hooks.ctx, service, site, &lag) && lag.current)
         (void)fprintf(out, "%s %" PRIu64 "\n", line, lag.bytes);
@@ -151,7 +151,7 @@ static void print_lag_bytes(FILE *out, const struct api *api, service_id service
 
 static void print_lag_seconds(FILE *out, const struct api *api, service_id service, site_id site, const char *line)
 {
-    struct api_lag lag;
+    struct prober_lag lag;
 
     if (api->hooks.lag(api->hooks.ctx, service, site, &lag) && lag.current)
         (void)fprintf(out, "%s %" PRId64 ".%03d\n", line, lag.ms / 1000, (int)(lag.ms % 1000));

@@ -286,7 +286,7 @@ static struct json_t *view_site(const struct api *api, service_id service, const
     const struct site_view *view = &svc->views[config->site];
     const struct opinion *own = service_own_opinion(s, svc, config->site);
     bool standby = svc->primary != config->site && own->role == ROLE_STANDBY;
-    struct api_lag lag = { .ms = 0 }; /* behind the primary's last known position: what a failover loses */
+    struct prober_lag lag = { .ms = 0 }; /* behind the primary's last known position: what a failover loses */
     bool lag_known = standby && api->hooks.lag(api->hooks.ctx, service, config->site, &lag);
     struct json_t *o = json_make_object();
     char text[400];

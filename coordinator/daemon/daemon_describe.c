@@ -79,15 +79,11 @@ static size_t seats(void *ctx, struct api_seat *out, size_t capacity)
     return count < capacity ? count : capacity;
 }
 
-static bool lag(void *ctx, service_id service, site_id site, struct api_lag *out)
+static bool lag(void *ctx, service_id service, site_id site, struct prober_lag *out)
 {
     const struct daemon *d = ctx;
-    struct prober_lag seen;
 
-    if (d->closing || !prober_lag(d->prober, service, site, &seen)) /* the prober is freed before the API closes */
-        return false;
-    *out = (struct api_lag){ .bytes = seen.bytes, .ms = seen.ms, .current = seen.current };
-    return true;
+    return !d->closing && prober_lag(d->prober, service, site, out); /* the prober is freed before the API closes */
 }
 
 /* --- the lease --- */

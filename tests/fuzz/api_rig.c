@@ -64,7 +64,7 @@ static bool hook_place_known(void *ctx, service_id service)
     return serving_place_known(&state->services[service], &(struct serving_seen){ 0 }, 0);
 }
 
-static bool hook_lag(void *ctx, service_id service, site_id site, struct api_lag *out)
+static bool hook_lag(void *ctx, service_id service, site_id site, struct prober_lag *out)
 {
     (void)ctx;
     (void)service;

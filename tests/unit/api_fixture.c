@@ -199,10 +199,10 @@ static const struct state *hook_state(void *ctx)
 }
 
 /* A pause stands for a standby that this node no longer sees. */
-static bool hook_lag(void *ctx, service_id service, site_id site, struct api_lag *out)
+static bool hook_lag(void *ctx, service_id service, site_id site, struct prober_lag *out)
 {
     (void)ctx;
-    *out = (struct api_lag){ .bytes = 4096, .ms = 1250, .current = !child.state->services[0].paused };
+    *out = (struct prober_lag){ .bytes = 4096, .ms = 1250, .current = !child.state->services[0].paused };
     return service == 0 && site == 1;
 }
 

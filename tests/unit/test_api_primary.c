@@ -30,7 +30,7 @@ static bool hook_place_known(void *ctx, service_id service)
     return !catching_up && serving_place_known(&hook_state(ctx)->services[service], &seen, now_us);
 }
 
-static bool hook_lag(void *ctx, service_id service, site_id site, struct api_lag *out)
+static bool hook_lag(void *ctx, service_id service, site_id site, struct prober_lag *out)
 {
     (void)ctx;
     (void)service;

@@ -36,7 +36,7 @@ TEST(a_closing_node_does_not_use_its_prober_or_its_machines)
     static struct daemon d;
     struct api_hooks hooks = daemon_describe(&d);
     struct api_node node;
-    struct api_lag lag;
+    struct prober_lag lag;
 
     d.config = &config;
     d.closing = true;
