@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 static void head(FILE *out, const char *name, const char *type, const char *help)
 {
@@ -19,39 +20,6 @@ static void one(FILE *out, const char *name, const char *type, const char *help,
 {
     head(out, name, type, help);
     (void)fprintf(out, "%s %" PRIu64 "\n", name, value);
-}
-
-static void services(FILE *out, const struct state *s)
-{
-    static const char *const gauges[][2] = {
-        { "coord_service_epoch", "Rises with each grant of the right to be primary." },
-        { "coord_lease_live", "1 while the primary's lease can be extended." },
-        { "coord_lease_enforcing", "1 while the primary's server itself enforces the lease." },
-        { "coord_service_armed", "1 while an automatic failover may start." },
-        { "coord_operation_active",
-          "1 while a move or a takeover is under way, and more than its checkpoint is left." },
-        { "coord_gate_stands", "1 while a failover is wanted and a gate says no." },
-        { "coord_sync_missing", "1 while a synchronous service has no standby that confirms its writes." },
-    };
-
-    for (unsigned g = 0; g < sizeof gauges / sizeof gauges[0]; g++) {
-        head(out, gauges[g][0], "gauge", gauges[g][1]);
-        for (unsigned i = 0; i < s->service_end; i++) {
-            const struct service *svc = &s->services[i];
-            const uint64_t values[] = { svc->lease.epoch,
-                                        lease_live(&svc->lease),
-                                        svc->lease.enforcement.enforcing,
-                                        svc->armed && !svc->paused,
-                                        operation_active(&svc->operation) && svc->operation.kind != OPERATION_RUNBOOK &&
-                                            !operation_only_checkpoints(&svc->operation),
-                                        svc->gates_noted != 0,
-                                        svc->config.replication != REPLICATION_ASYNC &&
-                                            (!svc->partner.in_sync || partner_blocks(svc)) };
-
-            if (svc->present)
-                (void)fprintf(out, "%s{service=\"%s\"} %" PRIu64 "\n", gauges[g][0], svc->config.name, values[g]);
-        }
-    }
 }
 
 static void drills(FILE *out, const struct state *s)
@@ -85,29 +53,73 @@ static bool failover_possible(const struct state *s, service_id service, const s
            !api_no_majority(s, &node->links, svc->primary, why, sizeof why);
 }
 
-static void health(FILE *out, const struct api *api, const struct api_node *node)
+static const struct {
+    const char *name, *help;
+} gauges[] = {
+    { "coord_service_health", "What coordctl status says in words: 0 ok, 1 warning, 2 critical." },
+    { "coord_failover_possible",
+      "1 while a failover would start by itself if its primary were lost now; 0 also at a node that knows no leader." },
+    { "coord_service_epoch", "Rises with each grant of the right to be primary." },
+    { "coord_lease_live", "1 while the primary's lease can be extended." },
+    { "coord_lease_enforcing", "1 while the primary's server itself enforces the lease." },
+    { "coord_service_armed", "1 while an automatic failover may start." },
+    { "coord_operation_active", "1 while a move or a takeover is under way, and more than its checkpoint is left." },
+    { "coord_gate_stands", "1 while a failover is wanted and a gate says no." },
+    { "coord_sync_missing", "1 while a synchronous service has no standby that confirms its writes." },
+    { "coord_serving_on_promises",
+      "1 while the primary at this node goes on by other nodes' promises: no leader answers." },
+    { "coord_closed_without_leader",
+      "1 while the primary at this node has stopped: neither a leader nor all promises in time." },
+    { "coord_promise_given",
+      "1 while no leader answers and this node has promised the primary's node not to take over." },
+};
+#define GAUGE_COUNT (sizeof gauges / sizeof gauges[0])
+
+static void read_gauges(const struct api *api, const struct api_node *node, service_id service,
+                        uint64_t out[GAUGE_COUNT])
 {
     const struct state *s = api_state(api);
-    int64_t now_ms = api_now_ms(api);
+    const struct service *svc = &s->services[service];
+    const struct operation *op = &svc->operation;
+    struct api_promises promises = api_promises_of(api, service);
+    const char *word = api_promises_word(&promises) != NULL ? api_promises_word(&promises) : "";
     struct api_judgement judgement;
-    struct api_promises now;
 
-    head(out, "coord_service_health", "gauge", "What coordctl status says in words: 0 ok, 1 warning, 2 critical.");
-    for (unsigned i = 0; i < s->service_end; i++) {
-        if (!s->services[i].present)
-            continue;
-        now = api_promises_of(api, (service_id)i);
-        api_judge(s, (service_id)i, &now, now_ms, &judgement);
-        (void)fprintf(out, "coord_service_health{service=\"%s\"} %d\n", s->services[i].config.name,
-                      (int)judgement.health);
-    }
-    head(out, "coord_failover_possible", "gauge",
-         "1 while a failover would start by itself if its primary were lost now; 0 also at a node that knows no "
-         "leader.");
+    api_judge(s, service, &promises, api_now_ms(api), &judgement);
+    const uint64_t values[] = {
+        judgement.health,
+        failover_possible(s, service, node, api_now_ms(api)),
+        svc->lease.epoch,
+        lease_live(&svc->lease),
+        svc->lease.enforcement.enforcing,
+        svc->armed && !svc->paused,
+        operation_active(op) && op->kind != OPERATION_RUNBOOK && !operation_only_checkpoints(op),
+        svc->gates_noted != 0,
+        svc->config.replication != REPLICATION_ASYNC && (!svc->partner.in_sync || partner_blocks(svc)),
+        text_equal(word, "serving"),
+        text_equal(word, "closed"),
+        text_equal(word, "given")
+    };
+
+    _Static_assert(sizeof values == GAUGE_COUNT * sizeof values[0], "one value for each gauge, in their order");
+    memcpy(out, values, sizeof values);
+}
+
+static void services(FILE *out, const struct api *api, const struct api_node *node)
+{
+    const struct state *s = api_state(api);
+    uint64_t values[SERVICES_MAX][GAUGE_COUNT];
+
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present)
-            (void)fprintf(out, "coord_failover_possible{service=\"%s\"} %d\n", s->services[i].config.name,
-                          failover_possible(s, (service_id)i, node, now_ms));
+            read_gauges(api, node, (service_id)i, values[i]);
+    for (unsigned g = 0; g < GAUGE_COUNT; g++) {
+        head(out, gauges[g].name, "gauge", gauges[g].help);
+        for (unsigned i = 0; i < s->service_end; i++)
+            if (s->services[i].present)
+                (void)fprintf(out, "%s{service=\"%s\"} %" PRIu64 "\n", gauges[g].name, s->services[i].config.name,
+                              values[i][g]);
+    }
     head(out, "coord_service_mode", "gauge", "1 for the mode of the service: auto, propose or shadow.");
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present)
@@ -171,24 +183,6 @@ static void sites(FILE *out, const struct state *s)
             (void)fprintf(out, "coord_site_verdict{service=\"%s\",site=\"%s\",verdict=\"%s\"} 1\n",
                           s->services[i].config.name, state_site_name(s, s->services[i].config.sites[j].site),
                           verdict_word(s->services[i].views[s->services[i].config.sites[j].site].verdict));
-}
-
-/* By service, 1 where this node says `what`. */
-static void promises(FILE *out, const struct api *api, const char *name, const char *help, const char *what)
-{
-    const struct state *s = api_state(api);
-    struct api_promises now;
-    const char *word;
-
-    head(out, name, "gauge", help);
-    for (unsigned i = 0; i < s->service_end; i++) {
-        if (!s->services[i].present)
-            continue;
-        now = api_promises_of(api, (service_id)i);
-        word = api_promises_word(&now);
-        (void)fprintf(out, "%s{service=\"%s\"} %d\n", name, s->services[i].config.name,
-                      word != NULL && text_equal(word, what));
-    }
 }
 
 static void connections(FILE *out, const struct api_node *node)
@@ -283,21 +277,14 @@ void api_get_metrics(const struct api_call *c)
         "Programs and secrets that the services file names and this node's own file does not list, and steps whose "
         "check fails here.",
         api_judge_missing(s, &node, &judgement));
-    health(out, api, &node);
+    services(out, api, &node);
     standbys(out, api, "coord_standby_ready", "1 while the standby may be promoted by itself.", print_ready);
     standbys(out, api, "coord_standby_lag_bytes",
              "WAL of the primary that the standby had not received, as this node last saw both.", print_lag_bytes);
     standbys(out, api, "coord_standby_lag_seconds",
              "How old the newest row was that this node wrote at the primary and saw at the standby.",
              print_lag_seconds);
-    services(out, s);
     drills(out, s);
-    promises(out, api, "coord_serving_on_promises",
-             "1 while the primary at this node goes on by other nodes' promises: no leader answers.", "serving");
-    promises(out, api, "coord_closed_without_leader",
-             "1 while the primary at this node has stopped: neither a leader nor all promises in time.", "closed");
-    promises(out, api, "coord_promise_given",
-             "1 while no leader answers and this node has promised the primary's node not to take over.", "given");
     sites(out, s);
     ASSERT(fclose(out) == 0);
     http_answer(c->x, 200, "text/plain; version=0.0.4", text, length);
