@@ -387,7 +387,7 @@ site_id services_offline_site(void *ctx, const char *name)
     for (uint32_t i = 0; i < o->count; i++)
         if (strcmp(o->names[i], name) == 0)
             return (site_id)i;
-    if (o->count == SITES_MAX)
+    if (o->complete || o->count == SITES_MAX)
         return SITE_NONE;
     (void)snprintf(o->names[o->count], NAME_MAX_BYTES, "%s", name);
     return (site_id)o->count++;
@@ -397,4 +397,9 @@ const char *services_offline_name(void *ctx, site_id site)
 {
     const struct services_offline *o = ctx;
     return site < o->count ? o->names[site] : "none";
+}
+
+struct site_names services_offline_names(struct services_offline *o)
+{
+    return (struct site_names){ services_offline_site, services_offline_name, o, action_records() };
 }

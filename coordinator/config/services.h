@@ -25,13 +25,15 @@ extern const struct record services_record;
  * then take no memory. */
 void services_read(struct services_config *out, struct yaml *y, const struct services_context *context);
 
-/* For an offline check: gives each new site name the next number. Use as ctx of services_offline_site / _name. */
+/* For an offline check: gives each new site name the next number. */
 struct services_offline {
+    bool complete; /* a new name is no site */
     uint32_t count;
     char names[SITES_MAX][NAME_MAX_BYTES];
 };
 site_id services_offline_site(void *ctx, const char *name);
 const char *services_offline_name(void *ctx, site_id site);
+struct site_names services_offline_names(struct services_offline *o); /* borrows `o` */
 
 /* The file that would be read as exactly this configuration, every number written out. Gives: free() it. */
 char *services_print(const struct services_config *config, const struct services_context *context);

@@ -515,8 +515,7 @@ static enum status plan_services(struct plan *p, const struct services_config *s
 
 static enum status plan_all(struct plan *p, const struct json_t *config, struct error *err)
 {
-    struct services_context context = { { services_offline_site, services_offline_name, &p->sites, action_records() },
-                                        NULL };
+    struct services_context context = { services_offline_names(&p->sites), NULL };
     struct services_config *services = memory_zeroed(sizeof *services);
     const char *yaml = ctl_word(config, "yaml");
     struct yaml *y = yaml_from_bytes("the applied services file", yaml, strlen(yaml));

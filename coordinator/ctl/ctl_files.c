@@ -13,32 +13,10 @@
 
 /* Sites of the node files among the arguments: with them a services file is checked against the cluster it is meant for. */
 struct known_cluster {
-    bool known;
-    struct services_offline sites;
+    struct services_offline sites; /* complete once a node file was read */
     struct raft_timing raft;
     struct services_config *services; /* of the services file among them; NULL: none without a mistake */
 };
-
-static site_id known_site(void *ctx, const char *name)
-{
-    struct known_cluster *cluster = ctx;
-
-    for (uint32_t i = 0; i < cluster->sites.count; i++)
-        if (strcmp(cluster->sites.names[i], name) == 0)
-            return (site_id)i;
-    return cluster->known ? SITE_NONE : services_offline_site(&cluster->sites, name);
-}
-
-static const char *known_name(void *ctx, site_id site)
-{
-    struct known_cluster *cluster = ctx;
-    return services_offline_name(&cluster->sites, site);
-}
-
-static struct site_names known_names(struct known_cluster *cluster)
-{
-    return (struct site_names){ known_site, known_name, cluster, action_records() };
-}
 
 static void say_lack(void *y, const struct service_config *service, const struct allowed_lack *lack)
 {
@@ -52,8 +30,8 @@ static void check_host(struct yaml *y, struct node_config *config, struct known_
 
     text_set(config->allowed.file, sizeof config->allowed.file, "%s", yaml_name(y));
     for (unsigned i = 0; services != NULL && i < services->count; i++)
-        actions_lack(&services->services[i], known_names(cluster), known_site(cluster, config->site), &config->allowed,
-                     say_lack, y);
+        actions_lack(&services->services[i], services_offline_names(&cluster->sites),
+                     services_offline_site(&cluster->sites, config->site), &config->allowed, say_lack, y);
 }
 
 /* Reads a file as a services file or a node file, depending on its keys. The result holds the file's mistakes. */
@@ -64,10 +42,11 @@ static struct yaml *check_file(const char *path, struct known_cluster *cluster, 
     *kind = "unknown";
     if (yaml_has_key(y, "services")) {
         struct services_config *services = memory_zeroed(sizeof *services);
-        struct services_context context = { known_names(cluster), cluster->known ? &cluster->raft : NULL };
+        struct services_context context = { services_offline_names(&cluster->sites),
+                                            cluster->sites.complete ? &cluster->raft : NULL };
         *kind = "services";
         services_read(services, y, &context);
-        if (cluster->known && yaml_error_count(y) == 0) {
+        if (cluster->sites.complete && yaml_error_count(y) == 0) {
             free(cluster->services);
             cluster->services = services;
         } else {
@@ -77,10 +56,11 @@ static struct yaml *check_file(const char *path, struct known_cluster *cluster, 
         struct node_config *config = memory_zeroed(sizeof *config);
         *kind = "node";
         config_read(config, y);
-        for (uint32_t i = 0; i < config->cluster_count && yaml_error_count(y) == 0; i++)
-            (void)services_offline_site(&cluster->sites, config->cluster[i].site);
         if (yaml_error_count(y) == 0) {
-            cluster->known = true;
+            cluster->sites.complete = false; /* the file of a node that has joined may list further sites */
+            for (uint32_t i = 0; i < config->cluster_count; i++)
+                (void)services_offline_site(&cluster->sites, config->cluster[i].site);
+            cluster->sites.complete = true;
             cluster->raft = raft_timing_of(config->timing);
             check_host(y, config, cluster);
         }
@@ -127,7 +107,7 @@ int ctl_config_check(const struct ctl *ctl)
     for (size_t i = 0; i < 2 * ctl->operand_count; i++) {
         const char *kind;
         yaml_destroy(check_file(ctl->operands[i % ctl->operand_count], &cluster, &kind));
-        if (!cluster.known)
+        if (!cluster.sites.complete)
             memset(&cluster, 0, sizeof cluster); /* a services file must not name the sites for the next one */
     }
     for (size_t i = 0; i < ctl->operand_count; i++) {

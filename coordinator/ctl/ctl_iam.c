@@ -137,9 +137,7 @@ static void print_policy(const struct ctl *ctl, const struct right *rights, size
 int ctl_iam_policy(const struct ctl *ctl)
 {
     struct services_offline sites = { .count = 0 };
-    const struct services_context context = {
-        { services_offline_site, services_offline_name, &sites, action_records() }, NULL
-    };
+    const struct services_context context = { services_offline_names(&sites), NULL };
     struct services_config *services = memory_zeroed(sizeof *services);
     struct rights rights = { NULL, 0 };
     struct yaml *y = yaml_from_file(ctl->operands[0]);

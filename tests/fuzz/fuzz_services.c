@@ -49,8 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct services_config config;
     struct services_offline sites = { .count = 0 };
-    struct services_context context = { { services_offline_site, services_offline_name, &sites, action_records() },
-                                        NULL };
+    struct services_context context = { services_offline_names(&sites), NULL };
     char *bytes = fuzz_text(data, size), *report;
     struct yaml *y = yaml_from_bytes("services.yaml", bytes, size);
 

@@ -42,8 +42,7 @@ static const char *read_services(struct services_config *into, const char *text,
 {
     struct yaml *y = yaml_from_bytes("s.yaml", text, strlen(text));
 
-    context =
-        (struct services_context){ { services_offline_site, services_offline_name, &offline, action_records() }, raft };
+    context = (struct services_context){ services_offline_names(&offline), raft };
     memset(into, 0, sizeof *into);
     services_read(into, y, &context);
     return mistakes_of(y);
