@@ -66,7 +66,7 @@ static int load(struct node_config *config, const char *path)
 {
     struct error err = ERROR_NONE;
 
-    if (config_load(config, path, NULL, &err) == STATUS_OK)
+    if (config_load(config, path, &err) == STATUS_OK)
         return EXIT_SUCCESS;
     /* The file's lines are not quoted: they may hold a secret, and this goes to the journal. */
     (void)fprintf(stderr, "%s\nto see each mistake in its line: coordctl config check %s\n", err.text, path);

@@ -496,7 +496,7 @@ void config_read(struct node_config *out, struct yaml *y)
     check_sites(out, y);
 }
 
-enum status config_load(struct node_config *out, const char *path, char **report, struct error *err)
+enum status config_load(struct node_config *out, const char *path, struct error *err)
 {
     struct yaml *y = yaml_from_file(path);
     enum status status;
@@ -504,8 +504,6 @@ enum status config_load(struct node_config *out, const char *path, char **report
     config_read(out, y);
     (void)snprintf(out->allowed.file, sizeof out->allowed.file, "%s", path);
     status = yaml_result(y, err);
-    if (report != NULL)
-        *report = yaml_report(y);
     yaml_destroy(y);
     return status;
 }

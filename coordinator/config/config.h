@@ -63,9 +63,9 @@ const struct record *config_record(void);
 /* This node's entry of `cluster`; NULL when it is not there (config_load refuses that). */
 const struct config_member *config_own(const struct node_config *config);
 
-/* STATUS_OK and a complete `out`, or STATUS_INVALID. If `report` is not NULL, it gets the text of all mistakes ("" when there are none): free() it.
+/* STATUS_OK and a complete `out`, or STATUS_INVALID.
  * `out` must be all zero, as from calloc: its megabytes of unused lists are then never touched, and take no memory. */
-enum status config_load(struct node_config *out, const char *path, char **report, struct error *err);
+enum status config_load(struct node_config *out, const char *path, struct error *err);
 
 /* The same, of a parsed file; the mistakes stay in `y`. */
 void config_read(struct node_config *out, struct yaml *y);

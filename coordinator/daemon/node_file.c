@@ -22,7 +22,7 @@ static void look(uv_work_t *work)
     config = memory_zeroed(sizeof *config);
     file->err = ERROR_NONE;
     file->seen = now;
-    (void)config_load(config, file->path, NULL, &file->err);
+    (void)config_load(config, file->path, &file->err);
     free(config);
     (void)malloc_trim(0); /* this thread's heap would keep what the parser has used */
 }
