@@ -1,5 +1,7 @@
 #include "fencing/guard_answer.h"
 
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -22,31 +24,30 @@ static struct cursor *after(struct cursor *c, const char *text)
     return c;
 }
 
+#define DECIMAL "0123456789"
+
+/* Only `digits` may stand in the number: strtoull() alone would also take a space, a sign or "0x". */
+static uint64_t read_number(struct cursor *c, const char *digits, uint64_t max)
+{
+    size_t length = c->bad ? 0 : strspn(c->at, digits);
+    char *end;
+    uint64_t value;
+
+    errno = 0;
+    value = strtoull(c->at, &end, (int)strlen(digits));
+    c->bad = length == 0 || end != c->at + length || errno != 0 || value > max;
+    c->at += length;
+    return c->bad ? 0 : value;
+}
+
 static uint64_t read_u64(struct cursor *c)
 {
-    uint64_t value = 0;
-    const char *begun = c->at;
-
-    for (; !c->bad && *c->at >= '0' && *c->at <= '9'; c->at++) {
-        uint64_t digit = (uint64_t)(*c->at - '0');
-
-        if (value > (UINT64_MAX - digit) / 10)
-            c->bad = true;
-        else
-            value = value * 10 + digit;
-    }
-    if (c->at == begun)
-        c->bad = true;
-    return c->bad ? 0 : value;
+    return read_number(c, DECIMAL, UINT64_MAX);
 }
 
 static uint32_t read_u32(struct cursor *c)
 {
-    uint64_t value = read_u64(c);
-
-    if (value > UINT32_MAX)
-        c->bad = true;
-    return c->bad ? 0 : (uint32_t)value;
+    return (uint32_t)read_number(c, DECIMAL, UINT32_MAX);
 }
 
 static void read_word(struct cursor *c, char *out, size_t capacity_bytes)
@@ -64,33 +65,20 @@ static void read_word(struct cursor *c, char *out, size_t capacity_bytes)
 static int64_t read_i64(struct cursor *c)
 {
     bool negative = !c->bad && *c->at == '-';
-    uint64_t size;
+    int64_t size;
 
-    if (negative)
-        c->at++;
-    size = read_u64(c);
-    if (size > (uint64_t)INT64_MAX)
-        c->bad = true;
-    if (c->bad)
-        return 0;
-    return negative ? -(int64_t)size : (int64_t)size;
+    c->at += negative;
+    size = (int64_t)read_number(c, DECIMAL, INT64_MAX);
+    return negative ? -size : size;
 }
 
 /* Exactly sixteen digits; never 0, which is no instance. */
 static instance_id read_instance(struct cursor *c)
 {
-    instance_id value = 0;
+    const char *begun = c->at;
+    instance_id value = read_number(c, DECIMAL "abcdef", UINT64_MAX);
 
-    for (int i = 0; i < 16 && !c->bad; i++, c->at++) {
-        if (*c->at >= '0' && *c->at <= '9')
-            value = (value << 4) | (uint64_t)(*c->at - '0');
-        else if (*c->at >= 'a' && *c->at <= 'f')
-            value = (value << 4) | ((uint64_t)(*c->at - 'a') + 10);
-        else
-            c->bad = true;
-    }
-    if (value == 0)
-        c->bad = true;
+    c->bad = value == 0 || c->at != begun + 16;
     return value;
 }
 
