@@ -129,9 +129,11 @@ bool schedule_ends(const struct state *s, service_id service, struct command *ou
 {
     const struct service *svc = &s->services[service];
     const struct operation *op = &svc->operation;
+    /* Before the first lease there is no primary. */
+    bool primary_is_heard = op->from == SITE_NONE || service_site_heard(s, svc, op->from);
 
     if (op->state != OPERATION_WORKING || drill_part_of(op->runbook) != PART_CHECK ||
-        (service_site_heard(s, svc, op->from) && can_be_checked(s, svc, op->to)))
+        (primary_is_heard && can_be_checked(s, svc, op->to)))
         return false;
     command_clear(out, COMMAND_OPERATION_ABORT);
     out->operation_abort.operation = op->id;
@@ -284,7 +286,6 @@ void schedule_check_ended(struct state *s, struct service *svc)
 
     if (op->state != OPERATION_DONE)
         return;
-    own->checked_ms = s->now_ms;
     own->finding_count = own->scored_count = 0;
     memset(own->findings, 0, sizeof own->findings);
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++) {
@@ -297,6 +298,11 @@ void schedule_check_ended(struct state *s, struct service *svc)
         if (run->step != STEP_CHECK_HOST || run->site == op->to)
             own->scored_count++;
     }
+    if (op->from == SITE_NONE) { /* before the first lease no step of a move is checked, which earns no score */
+        own->scored_count = 0;
+        return;
+    }
+    own->checked_ms = s->now_ms;
     event_add(s, FACT_CHECKED, op->service, op->to, op->id, "%u\t%s", schedule_score(own->scored_count),
               own->findings[0].facts);
 }
