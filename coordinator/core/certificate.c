@@ -151,6 +151,13 @@ void certificate_void_all(struct proof *proof)
         proof->kinds[k] = (struct certificate){ 0 };
 }
 
+void certificate_void_for_abort(struct proof *proof, const struct lease *lease)
+{
+    for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++)
+        if (certificate_rows[k].giver != GIVER_LOG || !certificate_counts(proof, (enum certificate_kind)k, lease))
+            proof->kinds[k] = (struct certificate){ 0 };
+}
+
 void certificate_void_guarded(struct proof *proof)
 {
     for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++)

@@ -81,8 +81,10 @@ struct phrase certificate_judge(const struct step_success *success, uint32_t *pr
 bool certificate_needs_holder(enum step step);
 
 void certificate_give(struct proof *proof, enum certificate_kind kind, epoch_t epoch, uint64_t index);
-/* An abort voids all certificates before it undoes anything. A veto stays until the next grant. */
+/* A veto stays until the next grant. */
 void certificate_void_all(struct proof *proof);
+/* Voids what a node or a person has given, since the undoing may change what they saw. It revives no lease, so what the log has given stays if it still counts (record 98). */
+void certificate_void_for_abort(struct proof *proof, const struct lease *lease);
 /* Voids the kinds with `needs_guard`: the old primary's guard has turned out not to enforce the lease. */
 void certificate_void_guarded(struct proof *proof);
 

@@ -384,7 +384,7 @@ const char *fsm_abort(struct state *s, struct service *svc, const char *who, str
         end_at_once(s, svc, phrase_of(PHRASE_FOR_ABORT, ""));
         return NULL;
     }
-    certificate_void_all(&svc->proof); /* first this entry, then the world is touched */
+    certificate_void_for_abort(&svc->proof, &svc->lease); /* first this entry, then the world is touched */
     tell_of_machines(s, &svc->operation);
     plan_undo(s, &svc->operation);
     fsm_settle(s, svc);

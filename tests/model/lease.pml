@@ -452,14 +452,13 @@ inline start()
     WHEN(lease == EXPIRED && enforcing && PROMISES_ENDED, expiry_proof = 1)
 }
 
-/* c: coordinator/core/fsm_operation.c fsm_operation_abort; coordinator/core/certificate.c certificate_void_all; coordinator/core/plan.c plan_undo */
+/* c: coordinator/core/fsm_operation.c fsm_operation_abort; coordinator/core/certificate.c certificate_void_for_abort; coordinator/core/plan.c plan_undo */
 inline abort()
 {
     running ->
     printf("applied: OPERATION_ABORT\n");
     running = 0;
     agent_proof = 0;
-    expiry_proof = 0;
     promises_of_abort();
     WHEN(fence == NAMES_NEWEST, fence = NAMES_OLDER)
 }

@@ -390,7 +390,7 @@ COVERED = {
         ('coordinator/core/fsm_lease.c', 'if (lease_live(&svc->lease))\n        return "a lease is live";', '')),
     'abort_keeps_certificates': Mutant(
         'an abort does not void the certificates',
-        ('coordinator/core/fsm_operation.c', 'certificate_void_all(&svc->proof); /* first this entry, then the world is touched */', '')),
+        ('coordinator/core/fsm_operation.c', 'certificate_void_for_abort(&svc->proof, &svc->lease); /* first this entry, then the world is touched */', '')),
     'promotion_without_a_last_look': Mutant(
         'pg_promote runs although the right has moved on',
         ('coordinator/node/runner.c', 'if (run_shown(s, a) == NULL) return "this attempt', 'if (0) return "this attempt'),

@@ -236,9 +236,10 @@ TEST_ON(a_withdrawn_proposal_is_kept_as_an_incident, struct core *k)
 TEST_ON(abort_voids_certificates_before_anything_is_undone, struct core *k)
 {
     core_ready_to_promote(k);
-    assert_true(core_proven(k));
+    assert_accepted(core_heard(k, NODE_A, true) && core_step(k, STEP_FENCE, A), k);
+    assert_true(certificate_counts(&core_app(k)->proof, CERT_AGENT, &core_app(k)->lease));
     assert_accepted(core_abort(k), k);
-    assert_false(core_proven(k));
+    assert_false(certificate_counts(&core_app(k)->proof, CERT_AGENT, &core_app(k)->lease));
     assert_int_equal(core_operation(k)->state, OPERATION_UNDOING);
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_RECONNECT, B)].state, RUN_PENDING);
     assert_refused(core_promote(k, B), k);

@@ -152,6 +152,27 @@ TEST_ON(without_a_proof_no_other_node_of_the_site_is_granted, struct core *k)
     assert_accepted(core_grant(k, A, true), k);
 }
 
+TEST_ON(an_aborted_failover_does_not_keep_the_lease_from_another_node_of_the_site, struct core *k)
+{
+    (void)second_node(k, A);
+    core_ready_to_promote(k);
+    assert_accepted(core_abort(k), k);
+    assert_int_equal(core_operation(k)->state, OPERATION_UNDOING); /* for good, if the standby is dead */
+    assert_accepted(core_executor(k, A, 15), k);
+    assert_accepted(core_grant(k, A, true), k);
+}
+
+TEST_ON(an_abort_keeps_no_proof_that_a_write_has_refuted, struct core *k)
+{
+    (void)second_node(k, A);
+    core_begin_failover(k);
+    assert_accepted(core_sight(k, NODE_B, k->state.applied_index) && core_abort(k), k);
+    assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
+    assert_accepted(core_executor(k, A, 15), k);
+    assert_refused(core_grant(k, A, true), k);
+    core_expect_reason(k, "nothing proves that its server is closed");
+}
+
 TEST_ON(resuming_while_the_holder_is_away_is_no_proof, struct core *k)
 {
     (void)second_node(k, A);
