@@ -125,7 +125,7 @@ static const char *grant_refused(const struct state *s, const struct service *sv
         return "the server's lease_guard is not enforcing";
     if (server != NULL)
         return server;
-    if (service_lease_predates_recovery(s, svc) && svc->lease.state == LEASE_REVOKED)
+    if (service_forgotten_lease_may_run(s, svc))
         return "the lease is from before the recovery: it runs out first";
     if (other != NULL || directory != NULL)
         return other != NULL ? other : directory;

@@ -229,6 +229,11 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
         wait_for_proof(s, op, out);
         return;
     }
+    if (op->state == OPERATION_RUNNING && service_forgotten_lease_may_run(s, svc)) {
+        out->what = phrase_of(PHRASE_WAIT_FORGOTTEN, "%" PRIu32, svc->lease.ttl_ms);
+        text_set(out->way_out, sizeof out->way_out, "wait, or coordctl abort %" PRIu64, op->id);
+        return;
+    }
     if (op->state == OPERATION_RUNNING && promotion_candidate(s, op, &why) == SITE_NONE) {
         out->what = phrase_of(PHRASE_WAIT_STANDBY, "%s", why.facts);
         text_set(out->way_out, sizeof out->way_out, "%s", is_severing(s, op) ? WAIT_FOR_REPLAY : "");

@@ -63,6 +63,10 @@ bool promotion_allowed(const struct state *s, const struct operation *op, epoch_
                  state_site_name(s, op->from));
         return false;
     }
+    if (service_forgotten_lease_may_run(s, svc)) { /* a certificate speaks only of the site that this log knows */
+        text_set(why, capacity_bytes, "a lease from before the recovery may still run");
+        return false;
+    }
     if (waits_for_the_machine(svc, op)) {
         text_set(why, capacity_bytes, "the machine of %s is not known to be off", state_site_name(s, op->from));
         return false;

@@ -207,6 +207,7 @@
     X(PHRASE_LACKS, "lacks", "{site} lacks {bytes} bytes of WAL, max_lag is {allowed_bytes}; to lose them: coordctl promote with --force=ready,gap") \
     /* What an operation waits for */ \
     X(PHRASE_WAIT_APPROVAL, "wait_approval", "approval[, which would be refused now: {why}]") \
+    X(PHRASE_WAIT_FORGOTTEN, "wait_forgotten", "the end of any lease from before the recovery, within {ttl_ms}") \
     X(PHRASE_WAIT_STANDBY, "wait_standby", "a standby to promote: {why}") \
     X(PHRASE_WAIT_PROOF, "wait_proof", "certainty that {site} takes no more writes: {outlook}[; fencing it failed: {detail}]") \
     X(PHRASE_PROOF_SOON, "proof_soon", "by itself within {ttl_ms}, when its lease has ended") \

@@ -165,6 +165,11 @@ bool service_lease_predates_recovery(const struct state *s, const struct service
     return s->generation_index != 0 && svc->lease.renewed_index <= s->generation_index;
 }
 
+bool service_forgotten_lease_may_run(const struct state *s, const struct service *svc)
+{
+    return service_lease_predates_recovery(s, svc) && svc->lease.state == LEASE_REVOKED;
+}
+
 bool service_server_unproven(const struct state *s, const struct service *svc)
 {
     return lease_ended(&svc->lease) && service_enforced(svc) && !service_lease_predates_recovery(s, svc) &&

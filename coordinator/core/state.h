@@ -291,5 +291,7 @@ bool service_promises_may_run(const struct service *svc);
 /* The lease is from before a forced recovery. The lost part of the log may have given the lease to another site, whose guard may be open for a ttl. The recovery
  * has also removed the nodes that may have given promises. */
 bool service_lease_predates_recovery(const struct state *s, const struct service *svc);
+/* The log that a recovery has lost may have given the lease to any site, and the leader has not yet counted a ttl since. */
+bool service_forgotten_lease_may_run(const struct state *s, const struct service *svc);
 
 #endif

@@ -2,6 +2,7 @@
 #include "core_leader_fixture.h"
 
 #include "core/membership.h"
+#include "core/plan.h"
 #include "core/rival.h"
 
 AROUND_EACH_TEST(leader_setup, core_teardown);
@@ -524,6 +525,19 @@ TEST_ON(after_a_recovery_a_person_waits_for_promises_even_against_a_sighting, st
     assert_refused(core_vouch(k), k);
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_accepted(core_vouch(k), k);
+}
+
+TEST_ON(after_a_recovery_no_proof_shortens_the_wait_for_a_forgotten_lease, struct core *k)
+{
+    struct plan_wait wait;
+
+    core_lose_a(k);
+    assert_accepted(recover(k, 2, NODE_B) && core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_promises_ended(k, NODE_B) && core_vouch(k) && core_step(k, STEP_SEVER, B), k);
+    assert_refused(core_promote(k, B), k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(phrase_say(wait.what).text, "lease from before the recovery, within 2 s");
+    assert_accepted(core_expire_alone(k) && core_promote(k, B), k);
 }
 
 TEST_ON(only_what_is_seen_after_a_recovery_makes_a_stand_in, struct core *k)
