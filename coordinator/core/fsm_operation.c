@@ -258,7 +258,7 @@ static void start_runbook(struct state *s, struct service *svc, const struct com
     if (o->status != STATUS_OK)
         return;
     begin_operation(s, svc, c);
-    (void)operation_move(&svc->operation, OPERATION_EV_WORK);
+    svc->operation.state = OPERATION_WORKING;
     plan_runbook(s, &svc->operation, in->runbook);
     fsm_drill_part_began(s, svc);
     if (text_equal(in->runbook, svc->config.on_abort))
@@ -322,14 +322,14 @@ void fsm_operation_start(struct state *s, const struct command *c, struct outcom
     svc->gates_noted = 0;
     o->value = s->applied_index;
     if (automatic && svc->config.mode == MODE_PROPOSE) {
-        (void)operation_move(&svc->operation, OPERATION_EV_PROPOSE);
+        svc->operation.state = OPERATION_PROPOSED;
         event_add(s, FACT_PROPOSED, in->service, in->to, o->value, "%s", state_site_name(s, in->from));
         return;
     }
     event_add(s, FACT_OPERATION_STARTED, in->service, in->to, o->value, "%s\t%s\t%s\t%s", operation_kind_word(in->kind),
               state_site_name(s, in->from), c->who, svc->operation.reason);
     if (in->kind == OPERATION_SWITCHOVER) {
-        (void)operation_move(&svc->operation, OPERATION_EV_PREPARE);
+        svc->operation.state = OPERATION_PREPARING;
         plan_early(s, &svc->operation);
         plan_prepare(&svc->operation);
         fsm_ask_people(s, svc);

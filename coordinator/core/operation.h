@@ -55,15 +55,13 @@ _Static_assert(RUNS_MAX >= 3 + 2 * TAKEOVER_MAX, "drill-check and drill-teardown
 enum operation_kind { OPERATION_KIND_LIST(ENUM_NAME) OPERATION_KIND_COUNT };
 enum operation_state { OPERATION_STATE_LIST(ENUM_NAME) OPERATION_STATE_COUNT };
 enum run_state { RUN_STATE_LIST(ENUM_NAME) RUN_STATE_COUNT };
+/* A new operation begins as PROPOSED, PREPARING or WORKING without an event. The gate `operation` lets none begin beside another. */
 enum operation_event {
-    OPERATION_EV_PROPOSE,
     OPERATION_EV_START, /* also the approval of a proposed one, and the end of the preparation */
     OPERATION_EV_PROMOTE,
     OPERATION_EV_ABORT,
     OPERATION_EV_UNDONE,   /* nothing is left to reverse */
     OPERATION_EV_FINISHED, /* its last step ended well */
-    OPERATION_EV_PREPARE,
-    OPERATION_EV_WORK,
     OPERATION_EVENT_COUNT
 };
 /* RUN_EV_MENDED: the step's keys in the configuration have changed. */

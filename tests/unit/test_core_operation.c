@@ -63,9 +63,8 @@ TEST(an_aborted_operation_is_never_promoted)
 
 TEST(a_proposed_operation_touches_nothing_and_is_withdrawn_at_once)
 {
-    struct operation op = { .state = OPERATION_NONE };
+    struct operation op = { .state = OPERATION_PROPOSED };
 
-    assert_null(operation_move(&op, OPERATION_EV_PROPOSE));
     assert_non_null(operation_move(&op, OPERATION_EV_PROMOTE));
     assert_null(operation_move(&op, OPERATION_EV_ABORT));
     assert_int_equal(op.state, OPERATION_ABORTED);
