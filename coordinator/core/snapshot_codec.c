@@ -60,19 +60,12 @@ static void visit_proof(struct codec *c, struct proof *p)
     codec_u64(c, &p->veto.index);
 }
 
-static bool opinion_is_set(const struct opinion *o)
-{
-    return o->word != OPINION_UNKNOWN || o->role != ROLE_UNKNOWN || o->kinds_failed != 0 || o->kinds_up != 0 ||
-           o->ready || o->missed || o->streaming || o->canary != CANARY_UNKNOWN || o->obstacle != OBSTACLE_UNKNOWN ||
-           o->glass_timeline != 0 || o->later_timeline != 0 || o->later_epoch != 0;
-}
-
 static uint64_t view_opinions(const struct site_view *v)
 {
     uint64_t used = 0;
 
     for (unsigned i = 0; i < NODES_MAX; i++)
-        used |= opinion_is_set(&v->opinions[i]) ? UINT64_C(1) << i : 0;
+        used |= opinion_equal(&v->opinions[i], &(struct opinion){ 0 }) ? 0 : UINT64_C(1) << i;
     return used;
 }
 
