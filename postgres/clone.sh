@@ -231,7 +231,7 @@ kube() { "$kubectl" "--namespace=$space" --request-timeout=30s "$@"; }
 traits='{.kind}/{.metadata.name}|{.metadata.namespace}|{.spec.egress}|{..hostNetwork}|{..csi.driver}|{..csi.readOnly}|'
 traits+='{..hostPath.path}{..nfs.server}{..azureFile.shareName}{..azureDisk.diskURI}{..awsElasticBlockStore.volumeID}{..gcePersistentDisk.pdName}'
 traits+='{..cephfs.monitors}{..rbd.image}{..glusterfs.path}{..iscsi.iqn}{..fc.lun}{..fc.wwids}{..flexVolume.driver}'
-traits+='{..vsphereVolume.volumePath}{..cinder.volumeID}{..portworxVolume.volumeID}{"\n"}'
+traits+='{..vsphereVolume.volumePath}{..cinder.volumeID}{..portworxVolume.volumeID}{..volumeName}{"\n"}'
 leak() {
     awk -F'|' -v space="$space" '!why && NF {
         why = $2 != space ? "is outside " space : length($3) > 2 ? "has egress rules" : $4 ~ /true/ ? "has hostNetwork" : ""

@@ -225,6 +225,8 @@ class Kubernetes(unittest.TestCase):
         for volume in ("nfs: { server: files, path: /uploads }", "hostPath: { path: /srv }", "csi: { driver: smb.csi.k8s.io }", "csi: { driver: smb.csi.k8s.io, readOnly: false }"):
             with_it = MANIFEST.replace("containers:", f"volumes: [ {secrets}, {{ name: b, {volume} }} ], containers:")
             self.assertIn("Deployment/api has a volume that production may use", self.in_drill(with_it)[1])
+        claim = "---\napiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: { name: uploads }\nspec: { volumeName: uploads }\n"
+        self.assertIn("PersistentVolumeClaim/uploads has a volume that production may use", self.in_drill(MANIFEST + claim)[1])
         self.assertTrue(self.in_drill(POD.replace("containers:", f"volumes: [ {secrets}, {{ name: b, emptyDir: {{}} }} ], containers:"))[0])
 
     def test_a_drill_applies_and_deletes_nothing_that_reaches_beyond_its_namespace(self) -> None:
