@@ -14,6 +14,8 @@ look() {
     read -r state reason <<<"$seen"
     [[ $state ]] || fail "instance $instance is not found in $region"
     [[ $state != stopped || $reason != *Hibernate* ]] || fail "instance $instance is hibernated, so its server may wake: terminate it"
+    # An interruption may hibernate a Spot instance too, and Amazon's list of reasons has no code that tells the two apart.
+    [[ $state != stopped || $reason != Server.SpotInstanceShutdown ]] || fail "Spot instance $instance may be hibernated, so its server may wake: terminate it"
 }
 
 is_off() { [[ $state == stopped || $state == terminated ]]; }

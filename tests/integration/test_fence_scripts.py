@@ -64,6 +64,7 @@ class Ec2(Agent):
         client = self.host / "aws"
         self.enterContext(mock.patch.dict(os.environ, PATH=f"{self.host}:{os.environ['PATH']}"))
         for action, seen, words in (("status", "stopped Client.UserInitiatedHibernate", "is hibernated"), ("status", "", "is not found"),
+                                    ("status", "stopped Server.SpotInstanceShutdown", "may be hibernated"),
                                     ("status", "running None", "may not stop"), ("off", "stopping Client.UserInitiatedShutdown", "is still stopping")):
             client.write_text(f'#!/bin/sh\ncase "$*" in *--dry-run*) echo UnauthorizedOperation; exit 254;; *) echo {seen};; esac\n')
             client.chmod(0o755)
