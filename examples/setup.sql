@@ -4,6 +4,13 @@
 --     DROP DATABASE IF EXISTS coord; DROP OWNED BY coord, coord_local; DROP ROLE coord, coord_local;
 \set ON_ERROR_STOP on
 
+-- pg_hba.conf asks for SCRAM, whatever this server's default is. And the password must reach neither the server's log nor pg_stat_statements.
+SET password_encryption = 'scram-sha-256';
+SET log_statement = none;
+SET log_min_error_statement = panic;
+SET log_min_duration_statement = -1;
+SET pg_stat_statements.track_utility = off;
+
 BEGIN;
 -- Every node uses this role to probe the server and to write a test row.
 CREATE ROLE coord LOGIN PASSWORD 'change me';

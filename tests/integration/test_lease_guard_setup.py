@@ -1,6 +1,7 @@
 """How the library is loaded, where its socket is, and how the glass is broken."""
 import os
 import re
+import shutil
 import socket
 import time
 import unittest
@@ -37,6 +38,17 @@ class SetupTest(unittest.TestCase):
         os.chmod(path, mode)
         server.own(path)
         return path
+
+    def test_setup_sql_makes_a_scram_password_and_keeps_it_out_of_the_log(self):
+        server = self.server({"password_encryption": "md5", "log_statement": "all", "log_min_duration_statement": "0"}, preload=False)
+        server.sql("CREATE ROLE replicator")
+        script = shutil.copy(os.path.join(os.path.dirname(__file__), "../../examples/setup.sql"), server.directory)
+        run("psql", "-X", "-d", server.dsn(), "-f", script)
+        self.assertTrue(server.sql("SELECT rolpassword ^@ 'SCRAM' FROM pg_authid WHERE rolname = 'coord'")[0][0])
+        with self.assertRaises(AssertionError):
+            run("psql", "-X", "-d", server.dsn(), "-f", script)
+        self.assertIn('role "coord" already exists', server.log())
+        self.assertNotIn("change me", server.log())
 
     def test_a_file_about_logins_is_named_until_it_is_reloaded(self):
         server = self.server()
