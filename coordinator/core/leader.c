@@ -293,13 +293,28 @@ static bool next_switchover_undone(const struct leader *l, const struct state *s
     return switchover_fails(s, op, l->counted_us - l->candidate_us[service], &why) && undo(op, out, why);
 }
 
+/* The node whose word on the old primary counts; 0: none is heard. One that has replaced the holder needs a proof for its grant, and of all proofs only the
+ * expiry outlasts the abort. Without accept_vm_pause that one is not enough for another server. */
+static node_id node_of_old_primary(const struct state *s, const struct service *svc)
+{
+    site_id site = svc->operation.from;
+
+    if (state_heard(s, svc->lease.holder))
+        return svc->lease.holder;
+    if (!certificate_counts(&svc->proof, CERT_EXPIRED, &svc->lease) || !svc->config.accept_vm_pause ||
+        !service_site_heard(s, svc, site))
+        return 0;
+    return service_own_opinion(s, svc, site)->obstacle == OBSTACLE_NONE ? svc->views[site].executor : 0;
+}
+
 /* Aborts an operation that keeps both sites from serving: the old primary answers its own node but has lost its lease, and no standby can take over. Also aborts a
  * promotion by hand that would lose more data than was agreed. */
 static bool next_give_up(const struct leader *l, const struct state *s, service_id service, struct command *out)
 {
     const struct service *svc = &s->services[service];
     const struct operation *op = &svc->operation;
-    const struct opinion *own = service_opinion(s, svc, op->from, svc->lease.holder);
+    node_id beside = node_of_old_primary(s, svc);
+    const struct opinion *own = service_opinion(s, svc, op->from, beside);
     bool wrote_on = promotion_lacks_unleased_writes(s, op, operation_candidate(op, op->to));
     /* The opinion of a node that has just come back may be old, but a position shows that the server has answered the fence. */
     bool at_once = target_lost(s, op) || (wrote_on && operation_run(op, STEP_FENCE, op->from)->position.known);
@@ -310,7 +325,7 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
         return next_switchover_undone(l, s, service, out);
     if (promotion_lacks_too_much(s, op) && promotion_candidate(s, op, &why) == SITE_NONE)
         return undo(op, out, why);
-    if (!state_heard(s, svc->lease.holder) ||
+    if (beside == 0 ||
         (!at_once && l->counted_us - l->candidate_us[service] < GIVE_UP_US + (int64_t)svc->lease.ttl_ms * 1000))
         return false;
     if (own->role != ROLE_PRIMARY || (own->word != OPINION_UP && own->word != OPINION_GRAY) ||

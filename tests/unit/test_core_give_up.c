@@ -35,6 +35,29 @@ TEST_ON(an_operation_in_vain_gives_a_living_primary_back, struct core *k)
     assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text, "site-a still answers"));
 }
 
+TEST_ON(a_node_that_has_replaced_the_holder_can_have_its_primary_back_too, struct core *k)
+{
+    struct opinion *own = &core_app(k)->views[A].opinions[4];
+    struct certificate *kinds = core_app(k)->proof.kinds;
+
+    core_begin_failover(k);
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
+    assert_accepted(core_executor(k, A, 15), k);
+    *own = (struct opinion){ .word = OPINION_UP, .role = ROLE_PRIMARY, .obstacle = OBSTACLE_SILENT };
+    leader_applied(&leader, &k->state);
+    leader_run(k, GIVE_UP_US + TTL_US + 2 * TICK_US);
+    assert_false(gives_up(k)); /* it only probes that server, and could not open it */
+    own->obstacle = OBSTACLE_NONE;
+    assert_true(gives_up(k));
+    core_app(k)->config.accept_vm_pause = false;
+    assert_false(gives_up(k)); /* the grant would be refused */
+    core_app(k)->config.accept_vm_pause = true;
+    kinds[CERT_OPERATOR] = kinds[CERT_EXPIRED];
+    kinds[CERT_EXPIRED] = (struct certificate){ 0 };
+    assert_false(gives_up(k)); /* the abort would void a person's word */
+}
+
 TEST_ON(an_operation_in_vain_keeps_what_its_step_has_seen, struct core *k)
 {
     static const char seen[] = "connection to server failed: FATAL: remaining connection slots are reserved";
