@@ -67,13 +67,20 @@ static bool drops_a_site(const struct service_config *now, const struct service_
     return false;
 }
 
+/* A recovery gives up the nodes that may have promised. Unless one of them is still heard, nobody is left to say that their promises have ended. */
+static bool awaits_end_of_promises(const struct state *s, const struct service *svc)
+{
+    return service_promises_may_run(svc) &&
+           (!service_lease_predates_recovery(s, svc) || lease_runs(&svc->lease) || state_promiser_heard(s, svc) != 0);
+}
+
 /* The end of the lease alone is no sign that a service is given up: it may be waiting for its failover. */
-static const char *removal_refused(const struct service *svc)
+static const char *removal_refused(const struct state *s, const struct service *svc)
 {
     if (lease_runs(&svc->lease) || (!svc->paused && svc->primary != SITE_NONE))
         return "it is in use but missing from the file: check its name for a typo. To remove it: pause it and all "
                "others with that primary node, stop coordd there, and wait one ttl";
-    if (service_promises_may_run(svc))
+    if (awaits_end_of_promises(s, svc))
         return "promises may still let its primary write: start coordd at a standby's site, wait one ttl, and apply "
                "again";
     return NULL;
@@ -120,7 +127,7 @@ static const char *change_refused(const struct state *s, const struct service *s
         return "an operation is active: finish or abort it first (once the database has moved, `takeover` may be "
                "corrected)";
     if (next == NULL)
-        return removal_refused(svc);
+        return removal_refused(s, svc);
     if (rival_open_stand_in(s, svc) != SITE_NONE && (next->mode == MODE_SHADOW || drops_a_site(&svc->config, next)))
         return "that could open the primary while another site may take writes: see coordctl status";
     if (service_enforced(svc) && stand_in != SITE_NONE && verdict_takes_logins(s, svc, stand_in) &&
@@ -149,7 +156,7 @@ static const char *change_refused(const struct state *s, const struct service *s
                "(coordctl status)";
     if (drill_active(&svc->drill) && service_config_site(next, svc->drill.home) == NULL)
         return "its drill must return to a site that is missing under sites: coordctl drill stop ends the drill";
-    if (service_promises_may_run(svc) && drops_a_site(&svc->config, next))
+    if (awaits_end_of_promises(s, svc) && drops_a_site(&svc->config, next))
         return "a site is missing under sites, and its promises may still let the primary write: start coordd "
                "there, wait one ttl, and apply again";
     /* Another node may hand the holder's renewals on, but they repeat its last own report (core/admission.c). */

@@ -125,6 +125,26 @@ TEST_ON(a_service_of_one_site_waits_for_no_promises, struct core *k)
     assert_accepted(core_pause_and_remove(k), k);
 }
 
+static bool recover_at(struct core *k, node_id node)
+{
+    core_command(k, COMMAND_RECOVER)->recover = (struct command_recover){ .generation = 2, .node = node };
+    return core_apply(k);
+}
+
+TEST_ON(a_service_whose_promisers_a_recovery_has_given_up_can_be_removed, struct core *k)
+{
+    assert_accepted(recover_at(k, NODE_C) && core_set(k, SERVICE_PAUSE), k);
+    assert_refused(core_remove(k), k);
+    assert_accepted(core_expire_alone(k) && core_remove(k), k);
+}
+
+TEST_ON(a_promiser_that_has_survived_a_recovery_is_still_waited_for, struct core *k)
+{
+    assert_accepted(recover_at(k, NODE_B) && core_set(k, SERVICE_PAUSE) && core_expire_alone(k), k);
+    assert_refused(core_remove(k), k);
+    assert_accepted(core_promises_ended(k, NODE_B) && core_remove(k), k);
+}
+
 /* A second database host at the primary's site: its grant would make the end of *its* lease the proof, and say nothing about the first host. */
 static struct member *second_node(struct core *k, site_id site)
 {
@@ -204,6 +224,17 @@ TEST_ON(a_site_that_may_have_promised_is_not_dropped, struct core *k)
     core_expect_reason(k, "a site is missing under sites, and its promises");
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_accepted(core_configure(k, &config), k);
+}
+
+TEST_ON(after_a_recovery_a_lost_site_is_dropped_once_the_lease_has_run_out, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    config.site_count = 1;
+    assert_accepted(recover_at(k, NODE_A), k);
+    assert_refused(core_configure(k, &config), k);
+    core_expect_reason(k, "a site is missing under sites, and its promises");
+    assert_accepted(core_expire_alone(k) && core_configure(k, &config), k);
 }
 
 /* What one host severed, and how far it had come, says nothing about another host's server. */
