@@ -179,9 +179,11 @@ static void judge_first_rival(const struct state *s, const struct service *svc, 
     api_say(out, API_CRITICAL,
             "the services file calls %s the primary, but %s is no standby: each may have writes that the other lacks",
             site, other);
-    api_way_out(out, "keep the server that your clients write to; after a failover that is the one with the higher "
-                     "timeline. Stop the other, copy its data directory away, and make it a standby by hand, or take "
-                     "it out of `sites`. Correct `primary` and apply");
+    api_way_out(out,
+                "keep the server that your clients write to; after a failover that is the one with the higher "
+                "timeline. Stop the other, copy its data directory away, and make it a standby by hand%s. Correct "
+                "`primary` and apply",
+                svc->config.site_count > 2 ? ", or take it out of `sites`" : "");
 }
 
 /* A server that has loaded lease_guard is closed until its node opens it, in shadow too. */
@@ -228,9 +230,8 @@ void api_judge_unguarded(const struct state *s, const struct service *svc, struc
                 svc->paused && svc->armed && svc->config.mode != MODE_SHADOW && !service_pause_over(svc, s->now_ms)
                     ? "; its pause cannot end before that"
                     : "");
-        api_way_out(out,
-                    "start coordd and the standby at %s, or, if it has no server, take it out of the service's sites",
-                    state_site_name(s, standby));
+        api_way_out(out, "start coordd and the standby at %s%s", state_site_name(s, standby),
+                    svc->config.site_count > 2 ? ", or, if it has no server, take it out of the service's sites" : "");
         if (service_enforced(svc))
             text_add(out->way_out, sizeof out->way_out,
                      "; to write sooner, if %s has the newest data and no other server takes writes: coordctl pause %s",
