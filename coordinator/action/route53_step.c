@@ -42,7 +42,7 @@ struct route53_step {
     unsigned name;      /* index of the name being read; past the last one: the change is sent */
     unsigned page_sets; /* fewer than SETS_MAX after a page was too long: it has the sets of the following names, too */
     bool right;         /* all that was read is as it should be */
-    bool serves;        /* the site is the primary's, and the name's sentinel says so too */
+    bool serves;        /* the site is the primary's, and the name must lead there already */
     bool must_fail;     /* the batch only tests the right to write */
     char escaped[DNS_NAME_MAX], mark_name[DNS_NAME_MAX]; /* of the name that is read */
     struct route53_look look;                            /* at the sentinel, then at the name */
@@ -216,13 +216,22 @@ static void on_name(struct route53_step *r)
                         TEXT_SHORT(seen->name, 60), seen->ttl_s, r->keys->ttl_s);
         return;
     } else if (r->a->checks && r->serves && seen->count > 0) {
-        step_end_failed(r->a, "somebody has turned the records of %s away from %s: coordctl takeover %s",
+        step_end_failed(r->a, "the records of %s are turned away from %s: coordctl takeover %s",
                         TEXT_SHORT(seen->name, 50), r->a->site_name, r->a->config.name);
         return;
     } else {
         r->right = r->right && seen->count == 0;
     }
     end_name(r);
+}
+
+/* Nothing else watches a private zone. So after a move it must lead to the primary also if its sentinel does not, as when the step was skipped. */
+static bool follows_a_move(const struct route53_step *r)
+{
+    const struct attempt *a = r->a;
+
+    return r->zone.is_private && a->settled && text_equal(a->site_name, a->primary_name) &&
+           (r->look.count > 0 || a->site != a->config.primary);
 }
 
 /* Is the name ours to change? */
@@ -248,6 +257,7 @@ static void on_mark(struct route53_step *r)
         r->serves = text_equal(found.site, r->a->site_name) && text_equal(found.site, r->a->primary_name);
         written = step_sentinel_only(r->a) ? found : written;
     }
+    r->serves = r->serves || follows_a_move(r);
     if (step_sentinel_only(r->a) && r->look.count == 0) {
         route53_delete_nothing(&r->batch, r->mark_name);
         r->must_fail = true;

@@ -276,6 +276,11 @@ class Route53(Amazon):
         self.zone = self.sdk.create_hosted_zone(Name=ZONE, CallerReference="private", HostedZoneConfig={"PrivateZone": True},
                                                 VPC={"VPCRegion": "us-east-1", "VPCId": "vpc-1"})["HostedZone"]["Id"]
         self.assertEqual(self.check("ns.example.net"), FINE)
+        self.assertTrue(self.point_at("site-a", 1)[0])
+        with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-a"):
+            self.assertEqual(self.check("ns.example.net"), FINE)
+        with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-b"):  # the move has ended without this step
+            self.assertIn("is not 192.0.2.2 in the private zone", self.check("ns.example.net"))
         self.assertTrue(self.point_at("site-b", 2)[0])
         self.assertEqual(self.check("ns.example.net"), FINE)
         self.sdk.change_resource_record_sets(HostedZoneId=self.zone, ChangeBatch={"Changes": [{"Action": "UPSERT", "ResourceRecordSet": {
@@ -312,7 +317,7 @@ class Route53(Amazon):
         self.assertEqual(self.check(action="route53_sets"), FINE)
         changes = [{"Action": "UPSERT", "ResourceRecordSet": one} for one in before if "SetIdentifier" in one]  # as Terraform would
         self.sdk.change_resource_record_sets(HostedZoneId=self.zone, ChangeBatch={"Changes": changes})
-        self.assertIn(f"turned the records of {NAME} away from site-b", self.check(action="route53_sets"))
+        self.assertIn(f"the records of {NAME} are turned away from site-b", self.check(action="route53_sets"))
 
     def test_an_older_writer_between_its_two_reads_does_not_win(self) -> None:
         for site, weight in ("site-a", 0), ("site-b", 1):
