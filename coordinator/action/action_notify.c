@@ -37,7 +37,8 @@ static const struct field fields[] = {
     FIELD(notify_keys, receiver.component, "component", TEXT,
           .help = "For Statuspage: the ID of the component that shows the incident."),
     FIELD(notify_keys, resolves, "resolves", BOOL,
-          .help = "true: the step ends the incident that a step with the same `subject` has opened."),
+          .help = "true: the step ends the incident that a step with the same `subject` has opened. The two must be "
+                  "equal once they are filled in, so beware of {site}, {operation} and {epoch}."),
 };
 
 static const char *const words[] = { "service", "site", "operation", "epoch", "time", NULL };
@@ -50,6 +51,10 @@ static enum status sound(const void *at, struct error *err)
     if (receiver_check(&keys->receiver, err) != STATUS_OK ||
         text_fill(keys->text, words, NULL, text, sizeof text, err) != STATUS_OK)
         return err->status;
+    if (keys->receiver.kind != RECEIVER_PLAIN && strstr(keys->subject, "{time}") != NULL)
+        return error_set(err, STATUS_INVALID,
+                         "the subject names the incident, so with {time} a second try would open another one, and no "
+                         "step could resolve it: put {time} into `text`");
     return text_fill(keys->subject, words, NULL, text, sizeof text, err);
 }
 static const struct record record = {

@@ -281,15 +281,17 @@ TEST(each_action_has_keys_of_its_own)
                     "16:15: key 'replicas' needs the key 'workloads'\n"
                     "19:37: key 'apply': expected a path inside of `manifests` (overlays/production), got '/etc'\n"
                     "19:56: key 'workloads': expected deployment/NAME or statefulset/NAME, got 'pod/x'\n");
-    expect_services("services:\n" PAIR
-                    "      - step: m\n        action: notify\n        with: { to: chat, text: \"{sevice} moved\" }\n"
-                    "      - step: n\n        action: notify\n        with: { to: mail, text: x, recipients: [ "
-                    "ops@example.org ] }\n"
-                    "      - step: o\n        action: notify\n        with: { to: mail, text: x, from: "
-                    "\"a@b.org\\nBcc: c@d.org\" }\n",
-                    "16:15: nothing is known for {sevice}; {service}, {site}, {operation}, {epoch} and {time} are\n"
-                    "19:15: a mail needs both `recipients` and `from`\n"
-                    "22:42: key 'from': expected a mail address (ops@example.org), got 'a@b.org\nBcc: c@d.org'\n");
+    expect_services(
+        "services:\n" PAIR
+        "      - step: m\n        action: notify\n        with: { to: chat, text: \"{sevice} moved\" }\n"
+        "      - step: n\n        action: notify\n        with: { to: m, text: x, recipients: [ a@b.org ] }\n"
+        "      - step: o\n        action: notify\n        with: { to: mail, text: x, from: \"a@b.org\\nBcc: c\" }\n"
+        "      - { step: p, action: notify, with: { to: p, kind: pagerduty, text: x, subject: \"{time}\" } }\n",
+        "16:15: nothing is known for {sevice}; {service}, {site}, {operation}, {epoch} and {time} are\n"
+        "19:15: a mail needs both `recipients` and `from`\n"
+        "22:42: key 'from': expected a mail address (ops@example.org), got 'a@b.org\nBcc: c'\n"
+        "23:42: the subject names the incident, so with {time} a second try would open another one, and no step could "
+        "resolve it: put {time} into `text`\n");
     expect_services("services:\n" PAIR "      - { step: d, action: http, with: { method: POST } }\n",
                     "14:40: method POST needs the key 'url'\n");
     expect_services("services:\n" PAIR "      - { step: d, action: http, with: { method: HEAD, contains: ok } }\n",
