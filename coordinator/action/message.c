@@ -251,6 +251,21 @@ static void on_unresolved(void *ctx, const struct http_response *response, const
     json_free(list);
 }
 
+#define MAIL_LINE_MAX_BYTES 990 /* RFC 5321 allows 998, and a leading dot is doubled */
+
+/* A strict server refuses a longer line at every try. */
+static void break_long_lines(char *text)
+{
+    while (*text != '\0') {
+        size_t length = strcspn(text, "\n");
+        char *blank = length > MAIL_LINE_MAX_BYTES ? memrchr(text, ' ', MAIL_LINE_MAX_BYTES) : NULL;
+
+        if (blank != NULL)
+            *blank = '\n';
+        text = blank != NULL ? blank + 1 : text + length + (text[length] != '\0');
+    }
+}
+
 /* A mail that is sent again has the same Message-ID, so many servers show it only once. */
 static void send_mail(struct message_sending *m)
 {
@@ -278,6 +293,7 @@ static void send_mail(struct message_sending *m)
              "charset=utf-8\nContent-Transfer-Encoding: 8bit\nAuto-Submitted: auto-generated\n\n%s\n",
              m->message.subject, m->message.id, r->from, m->message.text);
     text_clean(body, strlen(body), true); /* some servers take CR . CR for the end of the mail */
+    break_long_lines(strstr(body, "\n\n"));
     request.body = body;
     request.body_bytes = strlen(body);
     m->http = http_begin(m->client, &request, on_answer, m);

@@ -16,9 +16,9 @@
 #define SEND_MS 30000u
 #define SENDING_MAX 8 /* for each receiver: a lost site may have hundreds of services */
 #define PAUSE_US INT64_C(1000000)
-#define DOUBLINGS_MAX 6u /* of the pause after a failure */
-#define TRIES_ALONE 4u   /* then another node should try */
-#define STATUS_MAX_BYTES 1000
+#define DOUBLINGS_MAX 6u      /* of the pause after a failure */
+#define TRIES_ALONE 4u        /* then another node should try */
+#define STATUS_MAX_BYTES 1200 /* a summary and its way out, whose end is the command */
 
 #define OWN_TEXT "{service} is disrupted since {since}: {status}"
 #define OWN_RESOLVED "{service} is served from {site}. The disruption began at {since} and lasted {duration}: {cause}."

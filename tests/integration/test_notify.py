@@ -212,6 +212,12 @@ class Notify(unittest.TestCase):
         self.assertTrue(self.do(url, text="a\r.\rRSET", **MAIL)[0])
         self.assertEqual(box.got[2][2].get_payload(), "a . RSET\r\n")
 
+    def test_a_long_line_of_a_mail_is_broken_at_a_blank(self) -> None:
+        box, port = self.mail_server()
+        self.assertTrue(self.do(f"smtp://127.0.0.1:{port}", text="{time} " * 52, **MAIL)[0])
+        lines = box.got[0][2].get_payload().splitlines()
+        self.assertEqual((len(lines), " ".join(lines).count("UTC")), (2, 52))
+
     def test_a_slow_mail_server_does_not_block_the_loop(self) -> None:
         _, port = self.mail_server(SlowMailbox)
         self.assertEqual(self.do(f"smtp://127.0.0.1:{port}", steps=2, **MAIL), (True, "there has taken the message\nthere has taken the message"))
