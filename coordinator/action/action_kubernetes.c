@@ -12,7 +12,7 @@
 #define LABEL_MAX_BYTES 64 /* of Kubernetes' names, with the NUL */
 #define WORKLOADS_MAX 6
 #define WORKLOAD_MAX_BYTES 80
-#define APPLY_MAX_BYTES 100
+#define APPLY_MAX_BYTES 90
 #define FOLDER_MAX_BYTES 150 /* with a path in it, it is one word of a command */
 #define WORDS_BEFORE 6       /* of a command, before its workloads */
 #define COMMAND_TEXT_MAX 700
@@ -21,7 +21,7 @@
 #define REQUEST_TIMEOUT "--request-timeout=30s" /* a cluster that hangs is asked again, not waited for */
 
 _Static_assert(WORDS_BEFORE + WORKLOADS_MAX <= ALLOWED_WORDS_MAX, "every word of a command fits");
-_Static_assert(FOLDER_MAX_BYTES + APPLY_MAX_BYTES <= ALLOWED_WORD_MAX_BYTES, "no path is cut");
+_Static_assert(sizeof "--kustomize=" + FOLDER_MAX_BYTES + APPLY_MAX_BYTES <= ALLOWED_WORD_MAX_BYTES, "no path is cut");
 
 /* A cluster that the node's file lists. */
 struct cluster {
