@@ -76,6 +76,10 @@ static void override_command(const struct state *s, const struct command_operati
     else if (first_firm == 1u << GATE_OPERATION)
         text_set(out, capacity, "coordctl abort %" PRIu64 ", or wait for it: coordctl report %" PRIu64, operation,
                  operation);
+    else if (firm == 0 && (no & 1u << GATE_OPERATION) != 0 && start->kind == OPERATION_SWITCHOVER)
+        text_set(out, capacity,
+                 "let operation %" PRIu64 " end first: coordctl status names its open step, and how to mend or skip it",
+                 operation);
     else if (firm != 0)
         text_set(out, capacity, "%s (nobody can override this)", gates_say(s, service, site, firm, s->now_ms).text);
     else
@@ -147,10 +151,18 @@ static void answer_unmoved(const struct api_call *c, const struct command_operat
         api_refuse(c->x, STATUS_REFUSED, "coordctl status says how to choose between them",
                    "%s is the primary, but gets no lease: %s has stood in for it", state_site_name(c->s, start->to),
                    state_site_name(c->s, rival_stand_in(svc)));
-    else if (c->api->hooks.place_known(c->api->hooks.ctx, c->service))
-        api_answer(c->x, 200, started_body(c->s, start, 0, message, json_make_array()));
-    else /* this node is cut off, and may have missed a failover */
+    else if (!c->api->hooks.place_known(c->api->hooks.ctx, c->service)) /* it may have missed a failover */
         api_refuse_submission(c->x, STATUS_NO_LEADER, "nothing was done");
+    else if (verdict_accuses_primary(svc))
+        api_refuse(c->x, STATUS_REFUSED, "coordctl status says how to start it, or to move the service",
+                   "%s is the primary already, but its verdict is %s", state_site_name(c->s, start->to),
+                   verdict_word(svc->views[start->to].verdict));
+    else if (operation_active(&svc->operation) && svc->operation.kind != OPERATION_RUNBOOK)
+        api_refuse(c->x, STATUS_REFUSED, "coordctl status says what that operation waits for",
+                   "%s is the primary already, but operation %" PRIu64 " is under way",
+                   state_site_name(c->s, start->to), svc->operation.id);
+    else
+        api_answer(c->x, 200, started_body(c->s, start, 0, message, json_make_array()));
 }
 
 void api_promote(const struct api_call *c)
@@ -168,7 +180,7 @@ void api_promote(const struct api_call *c)
         !api_choose_site(c, in.site, SITE_NONE, &start->to))
         return;
     start->kind = switchover_or_promotion(c->s, c->service, start->overrides, &why);
-    if (svc->primary == start->to && !operation_active(&svc->operation)) {
+    if (svc->primary == start->to) {
         answer_unmoved(c, start);
     } else if (switchover && start->kind != OPERATION_SWITCHOVER) {
         text_set(fix, sizeof fix, "%sif the primary is lost: coordctl promote %s -s %s",

@@ -201,6 +201,14 @@ TEST(a_promotion_is_followed_step_by_step_to_its_end)
     assert_string_equal(out, "it is the primary already\n");
 }
 
+TEST(a_move_to_a_primary_that_has_failed_is_no_success)
+{
+    api_fixture_begin(FIXTURE_PROPOSE);
+    assert_int_equal(run("failback"), 1);
+    assert_says(err, "site-a is the primary already, but its verdict is ");
+    assert_null(strstr(err, "promote site-a"));
+}
+
 TEST(a_switchover_needs_a_primary_that_serves_and_a_failback_a_home_that_is_ready)
 {
     api_fixture_begin(FIXTURE_READY);
@@ -312,6 +320,8 @@ TEST(a_takeover_that_gives_way_to_a_move_has_failed)
     follower_await(follower, "dns by the fixture");
     assert_int_equal(run("abort", id), 1);
     assert_says(err, "a takeover moves nothing and cannot be undone");
+    assert_int_equal(run("switchover", "site-b"), 1);
+    assert_says(err, " end first: coordctl status names its open step");
     assert_int_equal(run("promote", "site-b", "--no-wait", "--force=operation", "--reason", "now", "--confirm", "app"),
                      0);
     assert_int_equal(follower_end(follower), 1);
@@ -358,6 +368,9 @@ TEST(a_step_that_fails_again_and_again_is_told_once)
     assert_says(out, "\n  dns by hand: set the address of app.example.org to ");
     assert_int_equal(run("status"), 0);
     assert_says(out, "  site-b takes writes; switchover from site-a to site-b (operation ");
+    assert_int_equal(run("promote", "site-b"), 1); /* as a script repeats it */
+    assert_says(err, "site-b is the primary already, but operation ");
+    assert_null(strstr(err, "old primary"));
 }
 
 TEST(a_gates_no_is_printed_with_the_override_which_then_works)
