@@ -40,7 +40,7 @@ struct estimate estimate_of(const struct state *s, const struct operation *op, i
         if (run_ended(run))
             continue;
         last_ms = estimate_step_ms(s, op, run);
-        e.known = last_ms >= 0;
+        e.known = last_ms >= 0 && state_heard(s, plan_run_node(s, op, run));
         e.overdue = e.overdue || phrase_given(&run->detail) || spent_ms > last_ms + last_ms / 2 + SLACK_MS;
         for (unsigned k = 0; k < i; k++)
             if (ends_in_ms[k] > ends_in_ms[i] && (behind & 1u << k) != 0)

@@ -5,7 +5,7 @@
 #include "core/state.h"
 
 struct estimate {
-    /* False before the point of no return, and when an open step has not succeeded in any kept operation. */
+    /* False before the point of no return, and when an open step has not succeeded in any kept operation, or its node is silent. */
     bool known;
     bool overdue;    /* an open step has failed, or runs for much longer than the last time */
     int64_t left_ms; /* along the longest chain of steps, without waits for a person */

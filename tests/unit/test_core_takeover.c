@@ -157,6 +157,10 @@ TEST_ON(the_expected_end_is_the_longest_chain_of_the_last_run, struct core *k)
     takes(k, STEP_VERIFY, 5000);
     assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
     assert_int_equal(estimate_of(&k->state, op, k->now_ms).left_ms / 1000, 65);
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_false(estimate_of(&k->state, op, k->now_ms).known);
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_true(estimate_of(&k->state, op, k->now_ms).known);
     assert_accepted(core_assign(k, STEP_APP, A), k);
     assert_int_equal(estimate_of(&k->state, op, k->now_ms + 50000).left_ms / 1000, 25);
     assert_false(estimate_of(&k->state, op, k->now_ms + 70000).overdue);
