@@ -173,8 +173,8 @@ static void print_incidents(const struct ctl *ctl, const struct json_t *answer)
         ctl_table_row(table, (const char *const[]){
                                  ctl_digits(one, "id").text, ctl_time(started, true).text, json_look_text(one, "kind"),
                                  json_look_text(one, "service"), json_look_text(one, "from"), json_look_text(one, "to"),
-                                 json_look_text(one, "state"), ended > 0 ? ctl_span(ended - started).text : NULL,
-                                 json_look_text(one, "by") });
+                                 json_look_bool(one, "gave_way") ? "given up" : json_look_text(one, "state"),
+                                 ended > 0 ? ctl_span(ended - started).text : NULL, json_look_text(one, "by") });
     }
     ctl_table_print(table, ctl, 0);
 }

@@ -326,6 +326,8 @@ TEST(a_takeover_that_gives_way_to_a_move_has_failed)
                      0);
     assert_int_equal(follower_end(follower), 1);
     assert_says(out, " is given up for another move after ");
+    assert_int_equal(run("incidents"), 0);
+    assert_says(out, "given up");
 }
 
 TEST(a_shell_completes_the_names_that_a_node_knows)
