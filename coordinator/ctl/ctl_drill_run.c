@@ -1,6 +1,7 @@
 /* coordctl drill schedule, start, status and stop. The cluster itself carries a drill out: this only begins one, and tells what it sees of it. */
 #include "ctl/ctl.h"
 
+#include "base/text.h"
 #include "io/clock.h"
 
 #include <ctype.h>
@@ -240,7 +241,7 @@ int ctl_drill_start(const struct ctl *ctl)
     bool isolated = ctl->mode != NULL && strcmp(ctl->mode, "isolated") == 0;
     int exit_code;
 
-    if (ctl->mode == NULL)
+    if (ctl->mode == NULL || !text_has_word("check isolated switchover simulated-loss", ctl->mode))
         return ctl_usage(ctl, "drill start: give --mode check, isolated, switchover or simulated-loss");
     if (strcmp(ctl->mode, "check") == 0 && (ctl->stay || ctl->for_ms > 0))
         return ctl_usage(ctl, "drill start: a check moves nothing, so it takes neither --for nor --stay");

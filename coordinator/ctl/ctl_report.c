@@ -117,6 +117,8 @@ int ctl_report(const struct ctl *ctl)
         return ctl_usage(ctl, "report: name one operation by its number (coordctl incidents)");
     if (ctl->format != NULL && !html && strcmp(ctl->format, "signed") != 0)
         return ctl_usage(ctl, "report: --format: expected html or signed, got '%s'", ctl->format);
+    if (ctl->format != NULL && ctl->json)
+        return ctl_usage(ctl, "report: either --format or --json");
     text_set(plain, sizeof plain, "/v1/incidents/%s", encoded);
     return ctl->format != NULL ? print_signed(ctl, plain, html) : ctl_show(ctl, plain, NULL, print_markdown);
 }

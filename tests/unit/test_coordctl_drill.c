@@ -203,7 +203,7 @@ TEST(a_drill_is_begun_with_open_eyes_looked_at_and_stopped)
     assert_int_equal(run("drill", "start", "--mode", "switchover"), 2);
     assert_says(err, "app: 80 of 100 for a failover to site-b");
     assert_says(err, "--confirm app");
-    assert_int_equal(run("drill", "start", "--mode", "surprise", "--confirm", "app"), 1);
+    assert_int_equal(run("drill", "start", "--mode", "surprise", "--confirm", "app"), 2);
     assert_says(err, "switchover");
     assert_int_equal(run("drill", "start", "app", "--mode", "switchover", "--for", "1h", "--reason", "annual test",
                          "--confirm", "app", "--no-wait"),

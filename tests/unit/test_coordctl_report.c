@@ -87,6 +87,7 @@ TEST(a_signed_record_is_a_file_by_itself_and_makes_the_page_anew)
     static char record[PROGRAM_TEXT_MAX_BYTES];
 
     promote("node");
+    assert_int_equal(run("report", id, "--format", "signed", "--json"), 2);
     assert_int_equal(run("report", id, "--format", "signed"), 0);
     api_fixture_end();
     strcpy(record, out);
