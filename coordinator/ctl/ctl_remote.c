@@ -206,7 +206,8 @@ void ctl_next_server(const struct ctl *ctl)
 const char *ctl_contact_fix(const struct ctl *ctl, enum status status)
 {
     if (status == STATUS_TIMED_OUT || status == STATUS_UNKNOWN)
-        return "the command may have been carried out: check coordctl status and coordctl events before you try again";
+        return "if this node hangs, ask another. A command that changes something may have been carried out: check "
+               "coordctl status and coordctl events before you try again";
     if (ctl->remote == NULL && status == STATUS_UNREACHABLE && access(ctl->socket_path, W_OK) != 0 && errno == EACCES)
         return "run coordctl as root, as coordd's account, or as a member of the group of the node's socket";
     if (ctl->remote == NULL)
