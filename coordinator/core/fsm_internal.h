@@ -31,8 +31,6 @@ struct service *fsm_operation(struct state *s, operation_id id, struct outcome *
 void fsm_glass_broken(struct state *s, struct service *svc);
 /* Gives the certificate for the lease's epoch. The caller has checked the conditions of its row. `how` goes into the event. */
 void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kind, const char *how);
-/* Gives EXPIRED when the lease's end is proof and it was not given yet. */
-void fsm_certify_expiry(struct state *s, struct service *svc);
 /* Call after each entry. Notes when the operation got its proof. If that has become void, it waits for one again, and severs nothing more meanwhile. */
 void fsm_proof_follow(struct state *s, struct service *svc);
 

@@ -297,7 +297,8 @@ void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kin
               certificate_kind_word(kind), svc->lease.epoch, how);
 }
 
-void fsm_certify_expiry(struct state *s, struct service *svc)
+/* Gives EXPIRED when the lease's end is proof and it was not given yet. */
+static void certify_expiry(struct state *s, struct service *svc)
 {
     if (certificate_expiry_is_proof(&svc->lease) && svc->proof.kinds[CERT_EXPIRED].epoch != svc->lease.epoch &&
         !service_vetoed(svc))
@@ -341,7 +342,7 @@ void fsm_lease_expired(struct state *s, const struct command *c, struct outcome 
         return;
     }
     event_add(s, FACT_LEASE_ENDED, in->service, svc->lease.site, 0, "%" PRIu64, in->epoch);
-    fsm_certify_expiry(s, svc);
+    certify_expiry(s, svc);
     if (!svc->lease.enforcement.enforcing && log_was_away(s, svc))
         standby_primary_was_open(s, svc);
     if (!svc->lease.enforcement.enforcing)
@@ -366,7 +367,7 @@ void fsm_promises_ended(struct state *s, const struct command *c, struct outcome
         return;
     }
     event_add(s, FACT_PROMISES_ENDED, in->service, svc->lease.site, 0, "%s", state_node_name(s, in->node));
-    fsm_certify_expiry(s, svc);
+    certify_expiry(s, svc);
 }
 
 void fsm_sighting(struct state *s, const struct command *c, struct outcome *o)

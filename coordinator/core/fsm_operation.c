@@ -65,7 +65,6 @@ void fsm_begin_fencing(struct state *s, struct service *svc)
     if (lease_revoke(&svc->lease, op->old_epoch, s->applied_index) == NULL)
         event_add(s, FACT_REVOKED, op->service, op->from, op->id, "%" PRIu64, op->old_epoch);
     plan_begin(s, op);
-    fsm_certify_expiry(s, svc); /* the lease may have run out before, under an operation that was aborted */
 }
 
 static void refuse_gates(const struct state *s, service_id service, site_id to, uint32_t no, struct outcome *o)

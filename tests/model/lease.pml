@@ -399,7 +399,7 @@ inline propose_expiry()
     printf("the leader proposes the expiry of epoch %d (%d: 1 names the newest renewal)\n", epoch, expiry)
 }
 
-/* c: coordinator/core/fsm_lease.c fsm_lease_expired fsm_certify_expiry; coordinator/core/lease.c lease_expire;
+/* c: coordinator/core/fsm_lease.c fsm_lease_expired certify_expiry; coordinator/core/lease.c lease_expire;
  * coordinator/core/certificate.c certificate_expiry_is_proof */
 inline apply_expiry()
 {
@@ -449,7 +449,6 @@ inline start()
 #ifndef BROKEN_NOT_REVOKED
     WHEN(lease == LIVE, lease = REVOKED);
 #endif
-    WHEN(lease == EXPIRED && enforcing && PROMISES_ENDED, expiry_proof = 1)
 }
 
 /* c: coordinator/core/fsm_operation.c fsm_operation_abort; coordinator/core/certificate.c certificate_void_for_abort; coordinator/core/plan.c plan_undo */

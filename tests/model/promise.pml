@@ -384,7 +384,7 @@ inline open_on_promise(h)
 
 /* Said and applied at once: whoever has seen the end promises that epoch no more, so what it says stays true, and on its way it can only be lost
  * or come to be refused. c: coordinator/node/node_promise.c node_promise_tick end_promises;
- * coordinator/node/promise.c promises_end_due promises_until_us; coordinator/core/fsm_lease.c fsm_promises_ended fsm_certify_expiry;
+ * coordinator/node/promise.c promises_end_due promises_until_us; coordinator/core/fsm_lease.c fsm_promises_ended certify_expiry;
  * coordinator/core/state.c service_promiser_site; coordinator/core/lease.c lease_end_promises;
  * coordinator/core/certificate.c certificate_expiry_is_proof */
 inline promises_end(n)
