@@ -12,12 +12,13 @@
 #include "core/operation.h"
 
 #define VARIABLES_OF_OURS 5
+#define WHOLE_PATH_MAX_BYTES 40 /* a longer path would take the room of the program's reason */
 
 _Static_assert(CHILD_ARGS_MAX >= ALLOWED_WORDS_MAX, "every word of a program fits");
 _Static_assert(CHILD_ENV_MAX >= VARIABLES_OF_OURS + ALLOWED_WORDS_MAX, "every variable fits");
 
 struct deploy_command {
-    char path[ALLOWED_WORD_MAX_BYTES]; /* of the program, for messages */
+    char path[ALLOWED_WORD_MAX_BYTES]; /* of the program, for messages; without its folders if it is long */
     const char *hides;
     deploy_cb done;
     void *ctx;
@@ -59,6 +60,13 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
     free(d);
 }
 
+static void name_program(struct deploy_command *d, const char *path)
+{
+    const char *file = strlen(path) > WHOLE_PATH_MAX_BYTES ? strrchr(path, '/') : NULL;
+
+    text_set(d->path, sizeof d->path, "%s%s", file != NULL ? TEXT_CUT : "", file != NULL ? file : path);
+}
+
 struct child *deploy_command_begin(uv_loop_t *loop, const struct child_config *config,
                                    const struct allowed_program *program, const struct deploy_request *request,
                                    deploy_cb done, void *ctx)
@@ -84,6 +92,6 @@ struct child *deploy_command_begin(uv_loop_t *loop, const struct child_config *c
     (void)snprintf(operation, sizeof operation, "COORD_OPERATION=%" PRIu64, request->operation);
     (void)snprintf(argument, sizeof argument, "COORD_ARGUMENT=%s", request->argument != NULL ? request->argument : "");
     *d = (struct deploy_command){ .hides = request->hides, .done = done, .ctx = ctx };
-    text_set(d->path, sizeof d->path, "%s", program->run[0]);
+    name_program(d, program->run[0]);
     return child_begin(loop, config, &run, on_child, d);
 }

@@ -96,6 +96,19 @@ TEST(a_failure_carries_the_exit_code_and_the_last_words)
     assert_string_equal(last.text, "/bin/sh: exit code 1 without a word");
 }
 
+TEST(a_long_path_leaves_room_for_the_reason)
+{
+    static const struct allowed_program program = {
+        .word_count = 3, .run = { "/usr/bin/../bin/../bin/../bin/../bin/../bin/sh", "-c", "echo why; exit 3" }
+    };
+    struct deploy_request request = { .service = "app", .site = "b", .t0_us = clock_now_us(), .deadline_ms = WAIT_MS };
+
+    calls = 0;
+    (void)deploy_command_begin(&loop, &config, &program, &request, on_done, NULL);
+    finish();
+    assert_string_equal(last.text, ".../sh: exit code 3: why");
+}
+
 TEST(the_deadline_and_a_cancel_end_it)
 {
     struct child *child;
