@@ -9,6 +9,8 @@ SET password_encryption = 'scram-sha-256';
 SET log_statement = none;
 SET log_min_error_statement = panic;
 SET log_min_duration_statement = -1;
+SET log_min_duration_sample = -1;
+SET log_transaction_sample_rate = 0;
 SET pg_stat_statements.track_utility = off;
 
 BEGIN;

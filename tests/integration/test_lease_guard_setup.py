@@ -40,7 +40,8 @@ class SetupTest(unittest.TestCase):
         return path
 
     def test_setup_sql_makes_a_scram_password_and_keeps_it_out_of_the_log(self):
-        server = self.server({"password_encryption": "md5", "log_statement": "all", "log_min_duration_statement": "0"}, preload=False)
+        server = self.server({"password_encryption": "md5", "log_statement": "all", "log_min_duration_statement": "0",
+                              "log_min_duration_sample": "0", "log_transaction_sample_rate": "1"}, preload=False)
         server.sql("CREATE ROLE replicator")
         script = shutil.copy(os.path.join(os.path.dirname(__file__), "../../examples/setup.sql"), server.directory)
         run("psql", "-X", "-d", server.dsn(), "-f", script)
