@@ -291,7 +291,8 @@ static bool query_ended(struct pg *pg)
     return true;
 }
 
-/* False: the connection is lost. libpq does not tell how much it has read, and more may arrive meanwhile, so the count is a lower bound. */
+/* False: the connection is lost. libpq does not tell how much it has read, and more may arrive meanwhile, so the count is a lower bound.
+ * One call reads until the socket is empty: a server that sends faster than that may get a whole message through. */
 static bool read_input(struct pg *pg)
 {
     size_t before = pg_unread_bytes(pg->conn), after;
@@ -385,8 +386,10 @@ static void on_notice(void *ctx, const PGresult *notice)
 {
     struct pg *pg = ctx;
 
-    (void)notice;
     pg->pending_bytes = 0;
+    if (PQresultMemorySize(notice) > MESSAGE_BYTES_MAX) /* it came too fast for read_input() */
+        (void)error_set(&pg->collect.err, STATUS_FULL, "the server has sent a notice of more than %d bytes",
+                        MESSAGE_BYTES_MAX);
 }
 
 struct pg *pg_create(uv_loop_t *loop)

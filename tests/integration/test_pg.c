@@ -201,8 +201,17 @@ TEST(a_huge_message_is_not_read_to_its_end_and_many_small_ones_are)
     (void)connect_to(pg, server.socket_conninfo, PATIENCE_MS, STATUS_OK);
     (void)query(pg, "DO $$ BEGIN FOR i IN 1..2000 LOOP RAISE NOTICE '%', repeat('x', 9000); END LOOP; END $$", NULL, 0,
                 STATUS_OK);
-    (void)query(pg, "DO $$ BEGIN RAISE NOTICE '%', repeat('x', 100000000); END $$", NULL, 0, STATUS_FULL);
-    assert_false(pg_is_open(pg));
+    /* It is refused each time. Now and then it comes so fast that libpq reads it in one call. */
+    for (unsigned tries = 1;; tries++) {
+        struct outcome o =
+            query(pg, "DO $$ BEGIN RAISE NOTICE '%', repeat('x', 100000000); END $$", NULL, 0, STATUS_FULL);
+
+        assert_false(pg_is_open(pg));
+        if (strstr(o.err.text, "the answer is longer") != NULL)
+            break;
+        assert_true(tries < 10);
+        (void)connect_to(pg, server.socket_conninfo, PATIENCE_MS, STATUS_OK);
+    }
     destroy_pg(pg);
 }
 
