@@ -38,6 +38,7 @@ struct route53_step {
     struct step_change change; /* whose status a check asks for */
     struct route53_zone zone;
     bool admitted;      /* this attempt counts in step_line.steps */
+    int64_t due_us;     /* when its next request may go out; 0: it has no place in line yet */
     bool changing;      /* this attempt has set step_line.changing */
     unsigned name;      /* index of the name being read; past the last one: the change is sent */
     unsigned page_sets; /* fewer than SETS_MAX after a page was too long: it has the sets of the following names, too */
@@ -387,17 +388,24 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
         on_name(r);
 }
 
-/* Keeps the steps of all services together within Amazon's rate limit, and lets only one change be under way, as a zone requires. A check never uses the
- * burst allowance: that is left to the steps. */
+/* Keeps the steps of all services together within Amazon's rate limit, and lets only one change be under way, as a zone requires. A step takes a place in
+ * line at once: if steps raced for each free moment, the one whose timer comes last would lose every time. A check takes only a place that is free now,
+ * and leaves the burst allowance to the steps. */
 static bool may_ask(struct route53_step *r)
 {
     struct step_line *line = r->a->env->line;
     int64_t now_us = clock_now_us();
 
-    if (line->next_us - now_us > (r->a->checks ? 0 : REQUESTS_AT_ONCE * REQUESTS_PAUSE_US) ||
-        (is_change(r) && line->changing))
+    if (r->due_us == 0) {
+        if (r->a->checks && line->next_us > now_us)
+            return false;
+        line->next_us = line->next_us > now_us ? line->next_us : now_us;
+        r->due_us = line->next_us - REQUESTS_AT_ONCE * REQUESTS_PAUSE_US;
+        line->next_us += REQUESTS_PAUSE_US;
+    }
+    if (r->due_us > now_us || (is_change(r) && line->changing))
         return false;
-    line->next_us = (line->next_us > now_us ? line->next_us : now_us) + REQUESTS_PAUSE_US;
+    r->due_us = 0;
     if (is_change(r))
         line->changing = r->changing = true;
     return true;

@@ -43,6 +43,7 @@ class Between(BaseHTTPRequestHandler):
     """Stands between coord and the emulator, and does to each request what the next word in `trouble` says."""
 
     trouble: list[str | Callable[[], object]] = []  # a function: another writer comes first
+    asked: list[str] = []  # path and body of each request
     target = 0
     changes = 0  # changes under way
     most_changes = 0
@@ -55,6 +56,7 @@ class Between(BaseHTTPRequestHandler):
         change = self.command == "POST"
         with Between.lock:
             trouble = Between.trouble.pop(0) if Between.trouble else ""
+            Between.asked.append(self.path + body.decode())
             Between.changes += change
             Between.most_changes = max(Between.most_changes, Between.changes)
         if callable(trouble):
@@ -475,8 +477,12 @@ class Route53(Amazon):
 
     def test_more_steps_than_the_rate_allows_wait_in_line_and_do_not_starve_each_other(self) -> None:
         names = tuple(f"app{number}.example.org" for number in range(30))  # 90 requests need 20 s
-        said = self.begin("site-b", 2, names=names).communicate(timeout=120)[0]
+        Between.asked = []
+        said = self.begin("site-b", 2, names=names, endpoint=f"http://127.0.0.1:{self.between.server_address[1]}").communicate(timeout=120)[0]
         self.assertEqual(said.count("is 192.0.2.2 at Route 53"), len(names), said)
+        places = [[place for place, request in enumerate(Between.asked) if name in request] for name in names]
+        spans = sorted(own[-1] - own[0] for own in places)
+        self.assertLessEqual(spans[-4], 9, spans)  # 6 when three steps take turns; in the first burst, one may be faster than the others
 
     def test_of_two_writers_at_once_the_newer_one_wins(self) -> None:
         refused = 0
