@@ -336,6 +336,15 @@ static bool number_named(const struct api_call *c, uint64_t *id)
 
 static void refuse_number(const struct api_call *c, uint64_t id)
 {
+    char fix[NAME_MAX_BYTES + 32];
+
+    for (const struct service *svc = c->s->services; svc < c->s->services + c->s->service_end; svc++)
+        if (svc->present && drill_active(&svc->drill) && svc->drill.id == id) {
+            text_set(fix, sizeof fix, "coordctl drill stop %s", svc->config.name);
+            api_refuse(c->x, STATUS_NOT_FOUND, fix, "%" PRIu64 " is a drill of %s, not an operation", id,
+                       svc->config.name);
+            return;
+        }
     api_refuse(c->x, STATUS_NOT_FOUND, "coordctl incidents",
                "there is no operation %" PRIu64 " (the last %d that ended are kept)", id, INCIDENTS_MAX);
 }

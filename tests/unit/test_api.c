@@ -534,7 +534,17 @@ TEST(the_way_back_to_an_old_primary_says_what_is_lost)
     assert_string_equal(json_item_text(json_look(json_look(answer, "operation"), "overrides"), 0), "standby");
 }
 
-/* The server that is to be the primary is no standby, and must not be made one. */
+TEST(a_drills_number_is_not_taken_for_an_operation_that_is_gone)
+{
+    char target[80];
+
+    api_fixture_begin(FIXTURE_READY);
+    assert_int_equal(call("POST", "/v1/services/app/drill", "{\"mode\":\"switchover\"}"), 200);
+    (void)snprintf(target, sizeof target, "/v1/operations/%d/abort", (int)json_look_int(answer, "id", 0));
+    assert_int_equal(call("POST", target, NULL), 404);
+    assert_string_equal(answer_text("fix"), "coordctl drill stop app");
+}
+
 TEST(a_follower_that_lacks_the_drill_says_so)
 {
     api_fixture_begin(FIXTURE_BEHIND);
