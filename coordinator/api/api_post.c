@@ -322,7 +322,7 @@ static void submit_step(const struct api_call *c, operation_id id, enum command_
     text_set(submission.command.step_skip.step, NAME_MAX_BYTES, "%s", in->step);
     text_set(submission.command.step_skip.reason, DETAIL_MAX_BYTES, "%s", in->reason);
     text_set(submission.message, sizeof submission.message, "step %s of operation %" PRIu64 " %s", in->step, id,
-             kind == COMMAND_STEP_SKIP ? "is skipped" : "begins");
+             kind == COMMAND_STEP_SKIP ? "is skipped" : "may begin now; coordctl status shows what it still waits for");
     api_submit(c, &submission);
 }
 
