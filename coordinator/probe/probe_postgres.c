@@ -125,6 +125,7 @@ static void close_if_idle(struct probe_postgres *p)
     if (p->closed == NULL || p->lines != NULL)
         return;
     p->closed(p->closed_ctx);
+    explicit_bzero(p->conninfo, strlen(p->conninfo));
     free(p->conninfo);
     free(p);
 }
