@@ -17,7 +17,7 @@ SKIPPED = 77  # SKIPPED and BREACH are exit codes
 BREACH = 3  # a write was lost, there was a second primary, or coordd crashed: timing never excuses that
 LAST_IN_LINE = 5  # the niceness of jobs that only compute; at 19 they would never end on a busy machine
 CORES = os.cpu_count() or 1
-LOOK_S = 1  # how long the processors are watched before a job gets what they have left
+LOOK_S = 0.5  # how long the processors are watched before a job gets what they have left
 
 
 def in_own_namespaces(argv: list[str], logs: Path | None = None) -> list[str]:
