@@ -65,6 +65,7 @@ static void start(struct exec *exec, struct runner *runner, char **argv, const s
     if (getenv("CHECK_WITH_PRIMARY") != NULL) { /* the step is only checked, while that site is the primary */
         a->step = getenv("RUN_ACTION_CHECK") != NULL ? STEP_TAKEOVER : STEP_CHECK_STEP;
         a->settled = true;
+        a->config.primary = getenv("HAS_MOVED") != NULL; /* the first primary; the step's own site is 0 */
         text(a->primary_name, sizeof a->primary_name, getenv("CHECK_WITH_PRIMARY"));
     }
     if (getenv("DRILL_DIR") != NULL)

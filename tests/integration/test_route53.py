@@ -278,6 +278,10 @@ class Route53(Amazon):
         self.zone = self.sdk.create_hosted_zone(Name=ZONE, CallerReference="private", HostedZoneConfig={"PrivateZone": True},
                                                 VPC={"VPCRegion": "us-east-1", "VPCId": "vpc-1"})["HostedZone"]["Id"]
         self.assertEqual(self.check("ns.example.net"), FINE)
+        with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-b"):  # without a sentinel, only a move makes the name coord's
+            self.assertEqual(self.check("ns.example.net"), FINE)
+            with mock.patch.dict(os.environ, HAS_MOVED="yes"):
+                self.assertIn("is not 192.0.2.2 in the private zone", self.check("ns.example.net"))
         self.assertTrue(self.point_at("site-a", 1)[0])
         with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-a"):
             self.assertEqual(self.check("ns.example.net"), FINE)
