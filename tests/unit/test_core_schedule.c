@@ -543,11 +543,15 @@ TEST_ON(a_silent_node_aborts_a_check_and_no_other_runbook, struct core *k)
 
 TEST_AFTER(core_setup_bare, a_check_before_the_first_lease_needs_no_primarys_node, struct core *k)
 {
+    struct service_config *config = &core_app(k)->config;
+
+    config->runbooks[config->runbook_count++] = (struct runbook){ "drill-check", 1, { config->takeover[0] } };
     assert_accepted(core_ready(k, B, true) && core_executor(k, B, NODE_B), k);
     assert_accepted(run(k, "drill-check", B), k);
     assert_int_equal(core_operation(k)->from, SITE_NONE);
     assert_false(schedule_ends(&k->state, APP, &next));
     fail_for_good(k, STEP_CHECK_HOST);
+    assert_accepted(core_step(k, STEP_COUNT + TAKEOVER_MAX, B), k); /* the runbook's own step */
     assert_int_equal(core_operation(k)->state, OPERATION_DONE);
     assert_int_equal(core_app(k)->schedule.finding_count, 1);
     assert_true(core_app(k)->schedule.checked_ms == 0 && core_app(k)->schedule.scored_count == 0);
