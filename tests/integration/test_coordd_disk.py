@@ -58,6 +58,12 @@ cluster:
         for word in ("event=start_failed", *words):
             self.assertIn(word, last)
 
+    def test_without_a_whole_verb_nothing_is_made(self):
+        for verb in ("", "boot", "run bootstrap"):
+            done = self.coordd(verb)
+            self.assertEqual((done.returncode, self.data.exists()), (2, False), verb)
+            self.assertIn("coordd bootstrap", done.stderr)
+
     def test_damage_ends_with_3_and_quarantine_gets_out(self):
         self.bootstrap()
         metadata = self.data / "node/raft/metadata1"
