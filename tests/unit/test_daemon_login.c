@@ -2,9 +2,29 @@
 #include "daemon/daemon_login.c" /* NOLINT: its static functions are what is tested */
 #include "tests/test.h"
 
+static struct daemon_guard guard;
+static uv_loop_t loop;
+
+static int setup(void **state)
+{
+    (void)state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    guard = (struct daemon_guard){ .login = pg_create(&loop) };
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    pg_destroy(guard.login, NULL, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    return uv_loop_close(&loop);
+}
+
+AROUND_EACH_TEST(setup, teardown);
+
 TEST(only_the_second_failed_look_in_a_row_warns_that_a_server_could_not_be_fenced)
 {
-    static struct daemon_guard guard;
     static const struct data_dir_state well = { .life = DATA_DIR_RUNNING, .attached_count = 1 };
     struct error err = ERROR_NONE;
 
@@ -23,13 +43,9 @@ TEST(only_the_second_failed_look_in_a_row_warns_that_a_server_could_not_be_fence
 
 TEST(an_error_that_nobody_has_foreseen_is_a_warning_when_it_comes_twice_in_a_row)
 {
-    static struct daemon_guard guard;
     static struct pg_result failed = { .sqlstate = "53400" }, denied = { .sqlstate = PG_NO_PRIVILEGE }, nothing;
     struct error err = ERROR_NONE;
-    uv_loop_t loop;
 
-    assert_int_equal(uv_loop_init(&loop), 0);
-    guard.login = pg_create(&loop);
     (void)error_set(&err, STATUS_FAILED, "temporary file size exceeds temp_file_limit");
     on_rights(&guard, &failed, &err);
     assert_string_equal(guard.flaw, "");
@@ -41,20 +57,13 @@ TEST(an_error_that_nobody_has_foreseen_is_a_warning_when_it_comes_twice_in_a_row
     on_flaw(&guard, &denied, &err); /* the better explanation stands */
     on_flaw(&guard, &denied, &err);
     assert_says(guard.flaw, "GRANT");
-    pg_destroy(guard.login, NULL, NULL);
-    (void)uv_run(&loop, UV_RUN_DEFAULT);
-    assert_int_equal(uv_loop_close(&loop), 0);
 }
 
 TEST(a_remark_that_fails_does_not_end_the_test_and_is_told_the_second_time)
 {
-    static struct daemon_guard guard;
     static struct pg_result failed = { .sqlstate = "53400" };
     struct error err = ERROR_NONE;
-    uv_loop_t loop;
 
-    assert_int_equal(uv_loop_init(&loop), 0);
-    guard.login = pg_create(&loop);
     (void)error_set(&err, STATUS_FAILED, "temporary file size exceeds temp_file_limit");
     for (unsigned i = 0; i < 2; i++) {
         assert_string_equal(guard.remark, "");
@@ -64,18 +73,10 @@ TEST(a_remark_that_fails_does_not_end_the_test_and_is_told_the_second_time)
             (void)uv_run(&loop, UV_RUN_ONCE);
     }
     assert_says(guard.remark, "cannot check its slots, vacuum and archive: temporary file size");
-    pg_destroy(guard.login, NULL, NULL);
-    (void)uv_run(&loop, UV_RUN_DEFAULT);
-    assert_int_equal(uv_loop_close(&loop), 0);
 }
 
 TEST(a_look_that_holds_the_next_test_up_is_a_warning)
 {
-    static struct daemon_guard guard;
-    uv_loop_t loop;
-
-    assert_int_equal(uv_loop_init(&loop), 0);
-    guard.login = pg_create(&loop);
     guard.login_look = (struct data_dir_job *)&guard; /* any that has not ended */
     guard.login_due_us = INT64_MAX;
     daemon_try_login(&guard, "");
@@ -83,7 +84,4 @@ TEST(a_look_that_holds_the_next_test_up_is_a_warning)
     guard.login_due_us = 0;
     daemon_try_login(&guard, "");
     assert_says(guard.flaw, "hangs");
-    pg_destroy(guard.login, NULL, NULL);
-    (void)uv_run(&loop, UV_RUN_DEFAULT);
-    assert_int_equal(uv_loop_close(&loop), 0);
 }
