@@ -336,17 +336,24 @@ static bool number_named(const struct api_call *c, uint64_t *id)
 
 static void refuse_number(const struct api_call *c, uint64_t id)
 {
-    char fix[NAME_MAX_BYTES + 32];
+    api_refuse(c->x, STATUS_NOT_FOUND, "coordctl incidents",
+               "there is no operation %" PRIu64 " (the last %d that ended are kept)", id, INCIDENTS_MAX);
+}
+
+/* A drill has a number like an operation's, and people mix them up. They may have wanted to approve its move, not to end it. */
+static bool refused_as_drill(const struct api_call *c, uint64_t id)
+{
+    char fix[NAME_MAX_BYTES + 80];
 
     for (const struct service *svc = c->s->services; svc < c->s->services + c->s->service_end; svc++)
         if (svc->present && drill_active(&svc->drill) && svc->drill.id == id) {
-            text_set(fix, sizeof fix, "coordctl drill stop %s", svc->config.name);
+            text_set(fix, sizeof fix, "coordctl incidents lists the operations; coordctl drill stop %s ends the drill",
+                     svc->config.name);
             api_refuse(c->x, STATUS_NOT_FOUND, fix, "%" PRIu64 " is a drill of %s, not an operation", id,
                        svc->config.name);
-            return;
+            return true;
         }
-    api_refuse(c->x, STATUS_NOT_FOUND, "coordctl incidents",
-               "there is no operation %" PRIu64 " (the last %d that ended are kept)", id, INCIDENTS_MAX);
+    return false;
 }
 
 const struct operation *api_operation_named(const struct api_call *c)
@@ -357,7 +364,7 @@ const struct operation *api_operation_named(const struct api_call *c)
     if (!number_named(c, &id))
         return NULL;
     op = api_find_operation(c->s, id);
-    if (op == NULL)
+    if (op == NULL && !refused_as_drill(c, id))
         refuse_number(c, id);
     return op;
 }

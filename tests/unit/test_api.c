@@ -542,7 +542,8 @@ TEST(a_drills_number_is_not_taken_for_an_operation_that_is_gone)
     assert_int_equal(call("POST", "/v1/services/app/drill", "{\"mode\":\"switchover\"}"), 200);
     (void)snprintf(target, sizeof target, "/v1/operations/%d/abort", (int)json_look_int(answer, "id", 0));
     assert_int_equal(call("POST", target, NULL), 404);
-    assert_string_equal(answer_text("fix"), "coordctl drill stop app");
+    assert_string_equal(answer_text("fix"),
+                        "coordctl incidents lists the operations; coordctl drill stop app ends the drill");
 }
 
 TEST(a_follower_that_lacks_the_drill_says_so)
