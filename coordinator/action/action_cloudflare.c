@@ -87,6 +87,20 @@ static const struct record record = RECORD("cloudflare", fields);
 /* The sentinel is read first: it protects only what is read after it. Only a check and a check drill read the zone. */
 enum phase { READ_ZONE, READ_MARK, READ_ADDRESS, CHANGE };
 
+/* Shared by this node's steps, so that together they keep to Cloudflare's limits. */
+struct line {
+    int64_t check_us;  /* the earliest start of the next check */
+    char refusal[100]; /* the last one, unless a step has succeeded since */
+    int64_t repeat_us; /* while there is one: the earliest start of the next attempt of a step that keeps failing */
+};
+
+static struct line *line_of(const struct attempt *a)
+{
+    static const struct step_sharing sharing = { .size_bytes = sizeof(struct line) };
+
+    return step_shared(a, &sharing);
+}
+
 struct cloudflare_step {
     struct attempt *a;
     const struct cloudflare_keys *keys;
@@ -287,7 +301,7 @@ static void next(struct cloudflare_step *c, enum phase phase)
 
 static void end_ok(struct cloudflare_step *c, const char *how)
 {
-    c->a->env->line->refusal[0] = '\0';
+    line_of(c->a)->refusal[0] = '\0';
     if (step_removes(c->a))
         step_end_ok(c->a, STEP_NAME_REMOVED, c->name);
     else if (step_sentinel_only(c->a))
@@ -311,7 +325,7 @@ static void on_refused(struct cloudflare_step *c, int status_code, const struct 
     }
     text_set(said, sizeof said, "%d: %" PRId64 " %s", status_code, code,
              message != NULL ? message : "without a reason");
-    text_set(c->a->env->line->refusal, sizeof c->a->env->line->refusal, "%s", said);
+    text_set(line_of(c->a)->refusal, sizeof line_of(c->a)->refusal, "%s", said);
     step_end_failed(c->a, "Cloudflare answers %s", said);
 }
 
@@ -418,7 +432,7 @@ static void begin_now(struct attempt *a)
 /* Cloudflare takes 1200 requests of a user in five minutes, and then none for five minutes. The checks of two hosts leave two thirds to the steps. */
 static void check(struct attempt *a)
 {
-    struct step_line *line = a->env->line;
+    struct line *line = line_of(a);
     int64_t wait_ms = (line->check_us - clock_now_us()) / 1000;
 
     if (wait_ms > 0) { /* many planned moves may check at once, and the time in line is not Cloudflare's fault */
@@ -433,7 +447,7 @@ static void check(struct attempt *a)
 /* Seven steps that are refused again and again would use up that limit, and lock the user out of the dashboard as well. So they take turns. */
 static void begin(struct attempt *a)
 {
-    struct step_line *line = a->env->line;
+    struct line *line = line_of(a);
 
     if (a->number <= TAKEOVER_ATTEMPTS || line->refusal[0] == '\0') {
         begin_now(a);

@@ -6,9 +6,6 @@
 #include "action/steps.h"
 #include "base/memory.h"
 #include "base/text.h"
-#include "io/clock.h"
-
-#define SPREADS_US INT64_C(600000000)
 
 /* The built-in steps. A step of the services file is found by its action's name instead. */
 static void (*const steps[STEP_COUNT])(struct attempt *a) = {
@@ -22,9 +19,15 @@ static void (*const steps[STEP_COUNT])(struct attempt *a) = {
     [STEP_CATCH_UP] = step_catch_up,     [STEP_CHECK_SITE] = step_check_site,
 };
 
+struct shared {
+    struct shared *next;
+    const struct step_sharing *sharing;
+    max_align_t memory[];
+};
+
 struct exec {
     struct step_env env;
-    struct step_line line;
+    struct shared *shared;
 };
 
 /* Three failed attempts end such a step, so each of them gets all of `within`. */
@@ -97,10 +100,23 @@ void exec_check(struct exec *e, struct attempt *a)
     begin_action(a, true);
 }
 
+void *step_shared(const struct attempt *a, const struct step_sharing *sharing)
+{
+    struct shared **place = &a->env->exec->shared;
+
+    while (*place != NULL && (*place)->sharing != sharing)
+        place = &(*place)->next;
+    if (*place == NULL) {
+        *place = memory_zeroed(sizeof **place + sharing->size_bytes);
+        (*place)->sharing = sharing;
+    }
+    return (*place)->memory;
+}
+
 bool exec_change_spreads(const struct exec *e, service_id service)
 {
-    for (const struct step_change *c = e->line.changes; c < e->line.changes + STEP_CHANGES_MAX; c++)
-        if (c->id[0] != '\0' && c->service == service && clock_now_us() - c->taken_us < SPREADS_US)
+    for (const struct shared *one = e->shared; one != NULL; one = one->next)
+        if (one->sharing->spreads != NULL && one->sharing->spreads(one->memory, service))
             return true;
     return false;
 }
@@ -111,11 +127,16 @@ struct exec *exec_create(const struct step_env *env)
 
     e->env = *env;
     e->env.exec = e;
-    e->env.line = &e->line;
     return e;
 }
 
 void exec_destroy(struct exec *e)
 {
+    while (e != NULL && e->shared != NULL) {
+        struct shared *first = e->shared;
+
+        e->shared = first->next;
+        free(first);
+    }
     free(e);
 }

@@ -15,7 +15,7 @@ void exec_destroy(struct exec *e);
 void exec_begin(struct exec *e, struct attempt *a);
 /* Like exec_begin, but runs the `check` of the attempt's action. The action must have one. */
 void exec_check(struct exec *e, struct attempt *a);
-/* True if a DNS provider accepted a change of this service in the last ten minutes and has not yet confirmed that all its servers have it. */
+/* True if `spreads` of any struct step_sharing says so. */
 bool exec_change_spreads(const struct exec *e, service_id service);
 
 #endif

@@ -25,21 +25,52 @@
 /* An attempt that runs out of time has read in vain. At the rate above, three steps of five names each need 8 s together. */
 #define STEPS_AT_ONCE 3
 #define TURN_MS 15000u
+#define CHANGES_MAX 32                /* further changes are not tracked */
+#define SPREADS_US INT64_C(600000000) /* after that the checks no longer hurry to ask for a change */
+
+/* A change that Route 53 has accepted but not yet spread to all its servers. */
+struct change {
+    char id[60]; /* "": the place is free */
+    service_id service;
+    uint8_t takeover;
+    int64_t taken_us;
+};
+
+/* Shared by this node's steps, so that together they keep to Amazon's limits. */
+struct line {
+    int64_t next_us; /* when the next request is due at the sustained rate */
+    unsigned steps;  /* that are past their wait in line */
+    bool changing;   /* a step has a change under way */
+    struct change changes[CHANGES_MAX];
+};
+
+static bool spreads(const void *shared, service_id service)
+{
+    const struct line *line = shared;
+
+    for (const struct change *c = line->changes; c < line->changes + CHANGES_MAX; c++)
+        if (c->id[0] != '\0' && c->service == service && clock_now_us() - c->taken_us < SPREADS_US)
+            return true;
+    return false;
+}
+
+static const struct step_sharing sharing = { sizeof(struct line), spreads };
 
 /* Asked in this order; only a check asks the first two. */
 enum question { ASK_CHANGE, ASK_ZONE, ASK_RECORDS };
 
 struct route53_step {
     struct attempt *a;
+    struct line *line;
     const struct route53_keys *keys;
     const char *address;         /* of the new site; NULL: route53_sets */
     char aim[ADDRESS_MAX_BYTES]; /* the address, or "the set of site-b": for people */
     enum question question;
-    struct step_change change; /* whose status a check asks for */
+    struct change change; /* whose status a check asks for */
     struct route53_zone zone;
-    bool admitted;      /* this attempt counts in step_line.steps */
+    bool admitted;      /* this attempt counts in line->steps */
     int64_t due_us;     /* when its next request may go out; 0: it has no place in line yet */
-    bool changing;      /* this attempt has set step_line.changing */
+    bool changing;      /* this attempt has set line->changing */
     unsigned name;      /* index of the name being read; past the last one: the change is sent */
     unsigned page_sets; /* fewer than SETS_MAX after a page was too long: it has the sets of the following names, too */
     bool right;         /* all that was read is as it should be */
@@ -88,9 +119,9 @@ static void release(struct attempt *a)
     const struct route53_step *r = a->self;
 
     if (r->changing)
-        a->env->line->changing = false;
+        r->line->changing = false;
     if (r->admitted)
-        a->env->line->steps--;
+        r->line->steps--;
 }
 
 /* "app.example.org and 2 more are 192.0.2.2 at Route 53, epoch 7, change C123 (PENDING)". */
@@ -126,14 +157,14 @@ static bool is_change(const struct route53_step *r)
 }
 
 /* The step's last change that is not INSYNC yet; else a free place; else NULL. */
-static struct step_change *change_place(const struct attempt *a)
+static struct change *change_place(const struct route53_step *r)
 {
-    struct step_change *changes = a->env->line->changes, *unused = NULL;
+    struct change *changes = r->line->changes, *unused = NULL;
 
-    for (struct step_change *c = changes; c < changes + STEP_CHANGES_MAX; c++)
+    for (struct change *c = changes; c < changes + CHANGES_MAX; c++)
         if (c->id[0] == '\0')
             unused = c;
-        else if (c->service == a->service && c->takeover == a->takeover)
+        else if (c->service == r->a->service && c->takeover == r->a->takeover)
             return c;
     return unused;
 }
@@ -278,7 +309,7 @@ static void on_mark(struct route53_step *r)
 /* Other tools of the account have used up the rate. Nothing was changed, so the same request is made again, and all steps lose their burst allowance. */
 static void slow_down(struct route53_step *r, const char *said)
 {
-    struct step_line *line = r->a->env->line;
+    struct line *line = r->line;
     int64_t used_up_us = clock_now_us() + REQUESTS_AT_ONCE * REQUESTS_PAUSE_US;
 
     line->next_us = line->next_us > used_up_us ? line->next_us : used_up_us;
@@ -310,14 +341,12 @@ static void on_refused(struct route53_step *r, const struct http_response *respo
 
 static void on_changed(struct route53_step *r, const struct http_response *response)
 {
-    struct step_change *kept = change_place(r->a);
+    struct change *kept = change_place(r);
     char id[80], change[100];
 
     if (route53_read_change(response->body, response->body_bytes, id, sizeof id)) {
         if (kept != NULL && !step_is_isolated(r->a)) { /* no check asks after the change of a drill */
-            *kept = (struct step_change){ .service = r->a->service,
-                                          .takeover = r->a->takeover,
-                                          .taken_us = clock_now_us() };
+            *kept = (struct change){ .service = r->a->service, .takeover = r->a->takeover, .taken_us = clock_now_us() };
             text_set(kept->id, sizeof kept->id, "%.*s", (int)strcspn(id, " "), id);
         }
         text_set(change, sizeof change, "change %s", id);
@@ -330,7 +359,7 @@ static void on_changed(struct route53_step *r, const struct http_response *respo
 /* Only for the log: nothing waits for INSYNC. The change is forgotten, too, if Route 53 does not know it or we may not ask for it. */
 static void on_change_status(struct route53_step *r, const struct http_response *response)
 {
-    struct step_change *kept = change_place(r->a);
+    struct change *kept = change_place(r);
     char said[100];
     bool in_sync = route53_read_change(response->body, response->body_bytes, said, sizeof said) &&
                    strstr(said, "(INSYNC)") != NULL;
@@ -393,7 +422,7 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
  * and leaves the burst allowance to the steps. */
 static bool may_ask(struct route53_step *r)
 {
-    struct step_line *line = r->a->env->line;
+    struct line *line = r->line;
     int64_t now_us = clock_now_us();
 
     if (r->due_us == 0) {
@@ -475,7 +504,7 @@ static void begin_turn(struct route53_step *r)
     int64_t until_ms = (clock_now_us() - a->t0_us) / 1000 + step_growing_ms(a, TURN_MS);
 
     r->admitted = true;
-    a->env->line->steps++;
+    r->line->steps++;
     if (until_ms < a->deadline_ms)
         a->deadline_ms = (uint32_t)until_ms;
     next_name(r);
@@ -487,7 +516,7 @@ static void wait_for_turn(struct attempt *a)
     struct route53_step *r = a->self;
     struct error err = ERROR_NONE;
 
-    if (!a->checks && a->env->line->steps == STEPS_AT_ONCE) {
+    if (!a->checks && r->line->steps == STEPS_AT_ONCE) {
         step_waits(a, "the steps of other services to end: Route 53 limits the rate of requests");
         try_again(r, wait_for_turn);
     } else if (aws_keys(a->env->aws, r->from, &r->aws, &err) == STATUS_OK) {
@@ -506,18 +535,22 @@ static void wait_for_turn(struct attempt *a)
 void route53_step_begin(struct attempt *a)
 {
     bool by_site = !action_named(service_config_step(&a->config, a->takeover)->action)->needs_address;
-    const struct step_change *last = change_place(a);
     const char *address = by_site ? NULL : step_address(a); /* last, since it may end the attempt */
     struct route53_step *r;
+    const struct change *last;
     struct allowed_lack lack;
     struct error err = ERROR_NONE;
 
     if (by_site ? step_site(a) == NULL : address == NULL)
         return;
     r = step_self(a, sizeof *r, release);
-    *r = (struct route53_step){
-        .a = a, .keys = a->with, .address = address, .page_sets = SETS_MAX, .right = !step_sentinel_only(a)
-    };
+    *r = (struct route53_step){ .a = a,
+                                .line = step_shared(a, &sharing),
+                                .keys = a->with,
+                                .address = address,
+                                .page_sets = SETS_MAX,
+                                .right = !step_sentinel_only(a) };
+    last = change_place(r);
     if (last != NULL)
         r->change = *last;
     r->question = !a->checks ? ASK_RECORDS : r->change.id[0] != '\0' ? ASK_CHANGE : ASK_ZONE;

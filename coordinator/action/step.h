@@ -19,35 +19,13 @@
 struct aws;
 struct exec;
 
-#define STEP_CHANGES_MAX 32 /* further changes are not tracked */
-
-/* A change that a DNS provider has accepted but not yet spread to all its servers. */
-struct step_change {
-    char id[60]; /* "": the place is free */
-    service_id service;
-    uint8_t takeover;
-    int64_t taken_us;
-};
-
-/* Shared by this node's steps at one DNS provider, so that together they keep to its limits. */
-struct step_line {
-    int64_t next_us;   /* when the next request is due at the provider's sustained rate */
-    int64_t check_us;  /* the earliest start of the next check, where checks have a rate of their own */
-    char refusal[100]; /* Cloudflare's last one, unless a step has succeeded since */
-    int64_t repeat_us; /* while there is one: the earliest start of the next attempt of a step that keeps failing */
-    unsigned steps;    /* that are past their wait in line */
-    bool changing;     /* a step has a change under way */
-    struct step_change changes[STEP_CHANGES_MAX];
-};
-
 /* What all steps of this node share; borrowed. */
 struct step_env {
     uv_loop_t *loop;
     struct resolver *resolver;
     struct http_client *http;
     struct aws *aws;
-    struct step_line *line; /* set by exec_create() */
-    struct exec *exec;      /* likewise */
+    struct exec *exec; /* set by exec_create() */
     struct child_config child;
     const struct allowed *allowed; /* what the node's file lists */
     const struct local_server *locals;
@@ -133,6 +111,15 @@ bool step_address_ready(const struct site_config *here, struct allowed_lack *lac
 /* Reads the secret that this host lists as `name`. `host` is as for allowed_secret(). The caller wipes `out`. */
 enum status step_secret(const struct allowed *allowed, const char *name, const char *host, char *out,
                         size_t capacity_bytes, struct error *err);
+
+/* Describes what all attempts at one provider share on this node, such as their place in its rate limit. The action's file defines it as a constant. */
+struct step_sharing {
+    size_t size_bytes;
+    /* True while the provider has accepted a change of the service, and has not confirmed that all its servers have it. NULL: it confirms nothing. */
+    bool (*spreads)(const void *shared, service_id service);
+};
+/* That memory: zeroed at the first call, and kept until exec_destroy(). */
+void *step_shared(const struct attempt *a, const struct step_sharing *sharing);
 
 /* A step waits only through the functions below, for one operation at a time. That operation's callback begins the next one, or ends the attempt by
  * a step_end function. So a cancel always finds what is under way, and an operation that is begun after a cancel is cancelled too. */
