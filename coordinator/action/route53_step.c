@@ -39,8 +39,9 @@ struct change {
 /* Shared by this node's steps, so that together they keep to Amazon's limits. */
 struct line {
     int64_t next_us; /* when the next request is due at the sustained rate */
-    unsigned steps;  /* that are past their wait in line */
-    bool changing;   /* a step has a change under way */
+    /* The steps that are past their wait in line, the earliest first. */
+    const struct route53_step *turns[STEPS_AT_ONCE];
+    unsigned turn_count;
     struct change changes[CHANGES_MAX];
 };
 
@@ -68,9 +69,8 @@ struct route53_step {
     enum question question;
     struct change change; /* whose status a check asks for */
     struct route53_zone zone;
-    bool admitted;      /* this attempt counts in line->steps */
     int64_t due_us;     /* when its next request may go out; 0: it has no place in line yet */
-    bool changing;      /* this attempt has set line->changing */
+    bool changing;      /* its change is under way */
     unsigned name;      /* index of the name being read; past the last one: the change is sent */
     unsigned page_sets; /* fewer than SETS_MAX after a page was too long: it has the sets of the following names, too */
     bool right;         /* all that was read is as it should be */
@@ -117,11 +117,12 @@ const char *route53_step_credentials(const struct route53_keys *keys, const stru
 static void release(struct attempt *a)
 {
     const struct route53_step *r = a->self;
+    unsigned kept = 0;
 
-    if (r->changing)
-        r->line->changing = false;
-    if (r->admitted)
-        r->line->steps--;
+    for (unsigned i = 0; i < r->line->turn_count; i++)
+        if (r->line->turns[i] != r)
+            r->line->turns[kept++] = r->line->turns[i];
+    r->line->turn_count = kept;
 }
 
 /* "app.example.org and 2 more are 192.0.2.2 at Route 53, epoch 7, change C123 (PENDING)". */
@@ -313,8 +314,7 @@ static void slow_down(struct route53_step *r, const char *said)
     int64_t used_up_us = clock_now_us() + REQUESTS_AT_ONCE * REQUESTS_PAUSE_US;
 
     line->next_us = line->next_us > used_up_us ? line->next_us : used_up_us;
-    if (r->changing)
-        line->changing = r->changing = false;
+    r->changing = false;
     step_waits(r->a, "Route 53, which answers %s", said);
     step_sleep(r->a, THROTTLED_MS, ask);
 }
@@ -417,9 +417,23 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
         on_name(r);
 }
 
-/* Keeps the steps of all services together within Amazon's rate limit, and lets only one change be under way, as a zone requires. A step takes a place in
- * line at once: if steps raced for each free moment, the one whose timer comes last would lose every time. A check takes only a place that is free now,
- * and leaves the burst allowance to the steps. */
+/* A zone takes one change at a time. The earliest step sends its change first, since its turn ends first. */
+static bool change_must_wait(const struct route53_step *r)
+{
+    bool earlier = true;
+
+    for (unsigned i = 0; i < r->line->turn_count; i++) {
+        const struct route53_step *other = r->line->turns[i];
+
+        earlier = earlier && other != r;
+        if (other->changing || (earlier && is_change(other)))
+            return true;
+    }
+    return false;
+}
+
+/* Keeps the steps of all services together within Amazon's rate limit. A step takes a place in line at once: if steps raced for each free moment, the one
+ * whose timer comes last would lose every time. A check takes only a place that is free now, and leaves the burst allowance to the steps. */
 static bool may_ask(struct route53_step *r)
 {
     struct line *line = r->line;
@@ -432,11 +446,10 @@ static bool may_ask(struct route53_step *r)
         r->due_us = line->next_us - REQUESTS_AT_ONCE * REQUESTS_PAUSE_US;
         line->next_us += REQUESTS_PAUSE_US;
     }
-    if (r->due_us > now_us || (is_change(r) && line->changing))
+    if (r->due_us > now_us || (is_change(r) && change_must_wait(r)))
         return false;
     r->due_us = 0;
-    if (is_change(r))
-        line->changing = r->changing = true;
+    r->changing = is_change(r);
     return true;
 }
 
@@ -503,8 +516,7 @@ static void begin_turn(struct route53_step *r)
     struct attempt *a = r->a;
     int64_t until_ms = (clock_now_us() - a->t0_us) / 1000 + step_growing_ms(a, TURN_MS);
 
-    r->admitted = true;
-    r->line->steps++;
+    r->line->turns[r->line->turn_count++] = r;
     if (until_ms < a->deadline_ms)
         a->deadline_ms = (uint32_t)until_ms;
     next_name(r);
@@ -516,7 +528,7 @@ static void wait_for_turn(struct attempt *a)
     struct route53_step *r = a->self;
     struct error err = ERROR_NONE;
 
-    if (!a->checks && r->line->steps == STEPS_AT_ONCE) {
+    if (!a->checks && r->line->turn_count == STEPS_AT_ONCE) {
         step_waits(a, "the steps of other services to end: Route 53 limits the rate of requests");
         try_again(r, wait_for_turn);
     } else if (aws_keys(a->env->aws, r->from, &r->aws, &err) == STATUS_OK) {

@@ -471,13 +471,17 @@ class Route53(Amazon):
         self.assertIn("Signature not yet current", said.splitlines()[0])
 
     def test_many_services_at_once_change_one_after_the_other(self) -> None:
-        Between.pause_s = 0.4
+        Between.pause_s = 0.9  # longer than the rate allows for a step, so that changes wait for each other
         self.addCleanup(setattr, Between, "pause_s", 0.0)
-        Between.most_changes, names, before = 0, tuple(f"app{number}.example.org" for number in range(6)), time.monotonic()
+        Between.most_changes, names, before = 0, tuple(f"app{number}.example.org" for number in range(10)), time.monotonic()
+        Between.asked = []
         done, said = self.point_at("site-b", 2, endpoint=f"http://127.0.0.1:{self.between.server_address[1]}", names=names)
         self.assertTrue(done, said)
         self.assertEqual(Between.most_changes, 1)
         self.assertGreater(time.monotonic() - before, (3 * len(names) - 11) * 0.25)  # 10 requests at once, then 4 a second
+        turns = sorted([place for place, request in enumerate(Between.asked) if name in request] for name in names)
+        changes = [own[-1] for own in turns[3:]]  # the first three begin together
+        self.assertEqual(changes, sorted(changes))
 
     def test_more_steps_than_the_rate_allows_wait_in_line_and_do_not_starve_each_other(self) -> None:
         names = tuple(f"app{number}.example.org" for number in range(30))  # 90 requests need 20 s
