@@ -228,14 +228,17 @@ kube() { "$kubectl" "--namespace=$space" --request-timeout=30s "$@"; }
 
 # `leak` reads lines in the format $traits and prints the first object that reaches beyond the namespace. Policies add up, so any other rule for egress is a way out.
 # The kubelet mounts volumes outside the pod's network, so no policy keeps a pod from the files that its manifest has inherited from production's.
+# A claim binds any free volume of its class, also one that waits for a real failover.
 traits='{.kind}/{.metadata.name}|{.metadata.namespace}|{.spec.egress}|{..hostNetwork}|{..csi.driver}|{..csi.readOnly}|'
 traits+='{..hostPath.path}{..nfs.server}{..azureFile.shareName}{..azureDisk.diskURI}{..awsElasticBlockStore.volumeID}{..gcePersistentDisk.pdName}'
 traits+='{..cephfs.monitors}{..rbd.image}{..glusterfs.path}{..iscsi.iqn}{..fc.lun}{..fc.wwids}{..flexVolume.driver}'
-traits+='{..vsphereVolume.volumePath}{..cinder.volumeID}{..portworxVolume.volumeID}{..volumeName}{"\n"}'
+traits+='{..vsphereVolume.volumePath}{..cinder.volumeID}{..portworxVolume.volumeID}{..volumeName}|'
+traits+='{..requests.storage}|{..storageClassName}{"\n"}'
 leak() {
     awk -F'|' -v space="$space" '!why && NF {
         why = $2 != space ? "is outside " space : length($3) > 2 ? "has egress rules" : $4 ~ /true/ ? "has hostNetwork" : ""
         if (!why && ($7 != "" || split($5, drivers, " ") > gsub(/true/, "", $6))) why = "has a volume that production may use, too"
+        if (!why && split($8, claims, " ") > gsub(/(^| )drill-/, "", $9)) why = "claims a volume whose storageClassName does not begin with drill-"
         if ($1 == "NetworkPolicy/coord-clone") why = "would replace ours"
         if (why) print $1, why }'
 }

@@ -229,6 +229,20 @@ class Kubernetes(unittest.TestCase):
         self.assertIn("PersistentVolumeClaim/uploads has a volume that production may use", self.in_drill(MANIFEST + claim)[1])
         self.assertTrue(self.in_drill(POD.replace("containers:", f"volumes: [ {secrets}, {{ name: b, emptyDir: {{}} }} ], containers:"))[0])
 
+    def test_a_drill_claims_only_volumes_of_a_class_of_its_own(self) -> None:
+        def claim(storage_class: str) -> str:
+            return f"spec: {{ {storage_class} accessModes: [ ReadWriteOnce ], resources: {{ requests: {{ storage: 1Gi }} }} }}"
+
+        def with_claims(*classes: str) -> str:
+            volumes = ", ".join(f"{{ name: v{place}, ephemeral: {{ volumeClaimTemplate: {{ {claim(one)} }} }} }}" for place, one in enumerate(classes))
+            return MANIFEST.replace("containers:", f"volumes: [ {volumes} ], containers:")
+
+        own, refused = "storageClassName: drill-gp3,", "claims a volume whose storageClassName does not begin with drill-"
+        for other in ("", "storageClassName: '',", "storageClassName: no-drill-gp3,"):
+            self.assertIn(f"Deployment/api {refused}", self.in_drill(with_claims(own, other))[1])
+        self.assertIn(f"PersistentVolumeClaim/uploads {refused}", self.in_drill("apiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: { name: uploads }\n" + claim(""))[1])
+        self.assertRegex(self.in_drill(with_claims(own, own))[1], "^drill.yaml applied")
+
     def test_a_drill_applies_and_deletes_nothing_that_reaches_beyond_its_namespace(self) -> None:
         shared = MANIFEST + "---\napiVersion: v1\nkind: Namespace\nmetadata: { name: finaiflow }\n"
         self.assertIn("Namespace/finaiflow is outside drill-app", self.in_drill(shared)[1])
