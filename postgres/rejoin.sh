@@ -460,6 +460,27 @@ save_unarchived() {
     sync "$lost/unarchived" "$lost"
 }
 
+# A rewind or a new copy deletes whatever else lies in pg_wal, such as an archive that somebody keeps on that volume. Backup tools fill their caches again.
+find_own_files_in_wal() {
+    local file wal='^[0-9A-F]{8}([0-9A-F]{16}(\.partial|\.[0-9A-F]{8}\.backup)?|\.history)$'
+    in_wal=()
+    for file in "$data/pg_wal/"*; do
+        case ${file##*/} in archive_status | summaries | lost+found | RECOVERY* | xlogtemp.* | walg_data | pbk_prefetch) continue ;; esac
+        [[ ! -e $file || ${file##*/} =~ $wal ]] || in_wal+=("$file")
+    done
+    [ ${#in_wal[@]} = 0 ] || room "$(du -csk "${in_wal[@]}" | tail -1 | cut -f1)" "for ${in_wal[0]}, which a rewind would delete (you can also move it out)"
+}
+
+# move_aside makes the copy last. Until then the originals are in place, and a try that breaks off may be repeated.
+save_own_files_in_wal() {
+    rm -rf "$begun/from_wal"
+    find_own_files_in_wal
+    [ ${#in_wal[@]} -gt 0 ] || return 0
+    mkdir "$begun/from_wal"
+    cp -a "${in_wal[@]}" "$begun/from_wal/"
+    sync_tree "$begun/from_wal"
+}
+
 list_unread() { # OID of a database
     awk -v oid="$1" '$1 == oid { rows = $0; sub(/^[^}]*} /, "", rows); print "not saved, since the database lacks plpgsql: database " oid ", file " $3 ": " rows }' "$save/changes"
 }
@@ -728,6 +749,7 @@ only_links_are_in_the_way() { # PLAN
 # A new copy takes hours. A server that has run and ended in that time may hold writes that are not saved.
 move_aside() {
     spare_broken_glass
+    [ ! -d "$begun/from_wal" ] || { mkdir -p "$lost"; mv -T --backup=numbered "$begun/from_wal" "$from_wal"; sync "$lost"; }
     mv -T --backup=numbered "$data" "$written" # an earlier rejoin that a person completed has left its directory there
     if [[ -e $written/postmaster.pid || $(last_start "$written") != "$stopped_start" ]]; then
         mv -T "$written" "$data"
@@ -914,9 +936,10 @@ is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.s
 
 check_version
 [[ ! -e $data/postgresql.auto.conf || -w $data/postgresql.auto.conf ]] || fail "it could not be pointed at a primary: let $(id -un) write $data/postgresql.auto.conf"
-[ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; check_limits; check_delay; check_hba; (check_layout) || exit 76; exit; }
+[ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; check_limits; check_delay; check_hba; (check_layout; find_own_files_in_wal) || exit 76; exit; }
 forget_needless_address
 ask_primary
+from_wal=$lost/pg_wal-before-timeline-$timeline
 mkdir -p "$begun"
 exec 9>"$begun/lock"
 flock -n 9 || fail "another coord-rejoin is at work in $data"
@@ -956,6 +979,7 @@ elif [ -d "$data" ]; then
     stop_server
     save_tail
     save_unarchived
+    save_own_files_in_wal
     keep_own_files
     # pg_rewind copies the primary's control file, and every page without a checksum would then count as damaged.
     checksums=$(at_primary 'SHOW data_checksums') || fail "the new primary does not answer in its database postgres"
@@ -1007,5 +1031,6 @@ said=$([ -z "$save" ] || head -1 "$save/ledger")
 rm -rf "$begun"
 rmdir "$lost" 2>/dev/null || true
 [ ! -d "$lost/unarchived" ] || said+="${said:+; }WAL that it had not archived is in $lost/unarchived: archive it, or take a new base backup"
+[ ! -d "$from_wal" ] || said+="${said:+; }your own files from pg_wal are in $from_wal"
 [ "$how" != copied ] || said+="${said:+; }why it was not rewound: $why"
 echo "$how; it streams on timeline $timeline${said:+; $said}"

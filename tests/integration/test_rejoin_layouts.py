@@ -46,6 +46,24 @@ class LayoutsTest(Pair):
         self.assertIn("it streams", self.rejoin().stdout)
         self.assert_whole()
 
+    def test_files_of_your_own_in_pg_wal_are_saved(self):
+        run_as_account("bash", "-c", 'cd "$0" && mkdir archive walg_data && echo only here | tee archive/000000010000000000000001 000000010000000000000001.bak', f"{self.old.data}/pg_wal")
+        self.part()
+        saved = f"{self.old.data}.lost/pg_wal-before-timeline-2"
+        self.assertRegex(self.rejoin().stdout, f"rewound; it streams.*your own files from pg_wal are in {saved}")
+        self.assertEqual(sorted(os.listdir(saved)), ["000000010000000000000001.bak", "archive"])
+        self.assertEqual(run_as_account("cat", f"{saved}/archive/000000010000000000000001").stdout, "only here\n")
+        self.assert_whole()
+
+    def test_the_trial_tells_if_there_is_no_room_for_them(self):
+        full = f"{self.old.directory}/full"
+        run_as_account("bash", "-c", 'mkdir "$0" && printf "%s\\n" "#!/bin/sh" "echo; echo disk 9 9 0" >"$0/df" && chmod +x "$0/df"', full)
+        trial = ("env", f"PATH={full}:/usr/bin:/bin", *self.command()[:6])
+        self.assertEqual(run_as_account(*trial, check=False).returncode, 0)
+        run_as_account("mkdir", f"{self.old.data}/pg_wal/archive")
+        done = run_as_account(*trial, check=False)
+        self.assertEqual((done.returncode, "pg_wal/archive, which a rewind would delete" in done.stdout), (NO_REWIND, True), done.stdout)
+
     def test_what_shares_the_directory_of_a_tablespace_is_not_deleted(self):
         place = f"{self.old.directory}/space"
         self.old.configure({"wal_keep_size": "'1GB'"})  # the start that looks at its rows makes a checkpoint
