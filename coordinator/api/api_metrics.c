@@ -62,10 +62,10 @@ static const struct {
     { "coord_service_epoch", "Rises with each grant of the right to be primary." },
     { "coord_lease_live", "1 while the primary's lease can be extended." },
     { "coord_lease_enforcing", "1 while the primary's server itself enforces the lease." },
-    { "coord_service_armed", "1 while an automatic failover may start." },
+    { "coord_service_armed", "1 while the service is armed, and neither paused nor in shadow." },
     { "coord_operation_active", "1 while a move or a takeover is under way, and more than its checkpoint is left." },
     { "coord_gate_stands", "1 while a failover is wanted and a gate says no." },
-    { "coord_sync_missing", "1 while a synchronous service has no standby that confirms its writes." },
+    { "coord_sync_missing", "1 while a synchronous service has no standby that confirms its writes; 0 in shadow." },
     { "coord_serving_on_promises",
       "1 while the primary at this node goes on by other nodes' promises: no leader answers." },
     { "coord_closed_without_leader",
@@ -86,20 +86,20 @@ static void read_gauges(const struct api *api, const struct api_node *node, serv
     struct api_judgement judgement;
 
     api_judge(s, service, &promises, api_now_ms(api), &judgement);
-    const uint64_t values[] = {
-        judgement.health,
-        failover_possible(s, service, node, api_now_ms(api)),
-        svc->lease.epoch,
-        lease_live(&svc->lease),
-        svc->lease.enforcement.enforcing,
-        svc->armed && !svc->paused,
-        operation_active(op) && op->kind != OPERATION_RUNBOOK && !operation_only_checkpoints(op),
-        svc->gates_noted != 0,
-        svc->config.replication != REPLICATION_ASYNC && (!svc->partner.in_sync || partner_blocks(svc)),
-        text_equal(word, "serving"),
-        text_equal(word, "closed"),
-        text_equal(word, "given")
-    };
+    const uint64_t values[] = { judgement.health,
+                                failover_possible(s, service, node, api_now_ms(api)),
+                                svc->lease.epoch,
+                                lease_live(&svc->lease),
+                                svc->lease.enforcement.enforcing,
+                                service_enforced(svc),
+                                operation_active(op) && op->kind != OPERATION_RUNBOOK &&
+                                    !operation_only_checkpoints(op),
+                                svc->gates_noted != 0,
+                                svc->config.replication != REPLICATION_ASYNC && svc->config.mode != MODE_SHADOW &&
+                                    (!svc->partner.in_sync || partner_blocks(svc)),
+                                text_equal(word, "serving"),
+                                text_equal(word, "closed"),
+                                text_equal(word, "given") };
 
     _Static_assert(sizeof values == GAUGE_COUNT * sizeof values[0], "one value for each gauge, in their order");
     memcpy(out, values, sizeof values);

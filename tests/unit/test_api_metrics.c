@@ -1,6 +1,10 @@
 /* What machines ask: /healthz, /metrics, and where the primary is. */
 #include "api_fixture.h"
 
+#include "base/text.h"
+
+AROUND_EACH_TEST(NULL, api_fixture_teardown);
+
 TEST(health_metrics_and_primary_need_no_reading)
 {
     api_fixture_begin(FIXTURE_READY);
@@ -65,6 +69,29 @@ TEST(an_alert_can_rest_on_whether_a_failover_is_possible)
     assert_int_equal(call("GET", "/metrics", NULL), 200);
     assert_says(raw, "coord_failover_possible{service=\"app\"} 0\n");
     api_fixture_end();
+}
+
+static void expect_in_mode(const char *mode, const char *armed, const char *missing)
+{
+    char body[600];
+
+    text_set(
+        body, sizeof body,
+        "{\"yaml\":\"services: [ { name: app, profile: metro, mode: %s, primary: site-a, replication: sync_degradable, "
+        "sites: [ "
+        "{ site: site-a, postgres: { host: 127.10.1.1 } }, { site: site-b, postgres: { host: 127.10.2.1 } } ] } ]\"}",
+        mode);
+    assert_int_equal(call("POST", "/v1/config/apply", body), 200);
+    assert_int_equal(call("GET", "/metrics", NULL), 200);
+    assert_says(raw, armed);
+    assert_says(raw, missing);
+}
+
+TEST(a_service_in_shadow_is_not_armed_and_misses_no_partner)
+{
+    api_fixture_begin(FIXTURE_READY);
+    expect_in_mode("propose", "coord_service_armed{service=\"app\"} 1\n", "coord_sync_missing{service=\"app\"} 1\n");
+    expect_in_mode("shadow", "coord_service_armed{service=\"app\"} 0\n", "coord_sync_missing{service=\"app\"} 0\n");
 }
 
 TEST(a_node_that_is_behind_vouches_for_nothing)
