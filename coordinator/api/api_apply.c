@@ -407,8 +407,7 @@ static void read_next(struct api *api)
     a->applied = copy_applied(s);
     a->behind = api_self(api).behind;
     a->leaderless = api_self(api).leader == 0;
-    a->raft =
-        (struct raft_timing){ .heartbeat_ms = s->election_ms / 5, .election_ms = s->election_ms }; /* as core/fsm */
+    a->raft = raft_timing_of_election(s->election_ms);
     a->context = (struct services_context){ action_site_names(a->applied), &a->raft };
     a->config = memory_zeroed(sizeof *a->config);
     a->differences = json_make_array();

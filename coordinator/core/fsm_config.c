@@ -201,7 +201,7 @@ static bool runs_fit(const struct service_config *config)
 /* Repeats the checks of the file reader, because a forged entry has not passed through it. */
 static bool config_sound(const struct state *s, const struct service_config *config, struct outcome *o)
 {
-    struct raft_timing raft = { .heartbeat_ms = s->election_ms / 5, .election_ms = s->election_ms };
+    struct raft_timing raft = raft_timing_of_election(s->election_ms);
     const struct field *wrong;
     struct error err = ERROR_NONE;
 

@@ -64,6 +64,15 @@ enum timing_profile timing_profile_of_election(uint32_t election_ms)
     return profile;
 }
 
+struct raft_timing raft_timing_of_election(uint32_t election_ms)
+{
+    enum timing_profile profile = timing_profile_of_election(election_ms);
+
+    return profile < PROFILE_COUNT
+               ? raft_timings[profile]
+               : (struct raft_timing){ .heartbeat_ms = election_ms / 5, .election_ms = election_ms };
+}
+
 struct timing timing_of(enum timing_profile profile)
 {
     ASSERT((unsigned)profile < PROFILE_COUNT);

@@ -72,6 +72,8 @@ struct timing {
 
 struct raft_timing raft_timing_of(enum timing_profile profile);
 enum timing_profile timing_profile_of_election(uint32_t election_ms); /* PROFILE_COUNT: none has that timeout */
+/* The state holds only the election timeout. For one that no profile has, the heartbeat is a fifth of it. */
+struct raft_timing raft_timing_of_election(uint32_t election_ms);
 struct timing timing_of(enum timing_profile profile);
 
 /* OK, or INVALID with the rule, the numbers and which of them to change. */

@@ -130,3 +130,20 @@ TEST(words_are_never_missing)
     assert_string_equal(timing_profile_word((enum timing_profile)99), "no_profile");
     assert_string_equal(mode_word((enum mode)99), "no_mode");
 }
+
+TEST(the_log_takes_exactly_the_ttl_that_a_file_may_have)
+{
+    for (int p = 0; p < PROFILE_COUNT; p++) {
+        struct core *k = core_create();
+        struct raft_timing raft = raft_timing_of((enum timing_profile)p);
+        struct service_config config = core_app(k)->config;
+
+        k->state.election_ms = raft.election_ms;
+        config.timing.ttl_ms =
+            config.timing.margin_ms + config.timing.renew_ms + 4 * raft.election_ms + raft.heartbeat_ms;
+        assert_accepted(core_configure(k, &config), k);
+        config.timing.ttl_ms--;
+        assert_refused(core_configure(k, &config), k);
+        core_free(k);
+    }
+}
