@@ -1,5 +1,6 @@
 coord_test(test_yaml unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_yaml.c LINKS coord_io_yaml)
 coord_test(test_services unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_services.c LINKS coord_config coord_action)
+coord_test(test_services_steps unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_services_steps.c LINKS coord_config coord_action)
 coord_test(test_config unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_config.c LINKS coord_config coord_action)
 target_compile_definitions(test_config PRIVATE COORD_SOURCE="${CMAKE_SOURCE_DIR}")
 coord_test(test_config_allowed unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_config_allowed.c LINKS coord_config)
