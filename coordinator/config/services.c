@@ -42,6 +42,9 @@ static void check_sites(const struct reading *r, const struct service_config *c)
                        "dbname is '%s' here and '%s' at the first site: a standby's lag is read from what was written "
                        "at the primary, so write the same",
                        c->sites[i].dbname, c->sites[0].dbname);
+        if (c->sites[i].switch_off_else_count > 0 && c->sites[i].switch_off_program[0] == '\0')
+            yaml_error(r->y, &c->sites[i].site,
+                       "this site has switch_off_else, and no switch_off_program to try first");
     }
     if (service_config_site(c, c->primary) == NULL)
         yaml_error(r->y, &c->primary, "primary '%s' is none of the service's sites", site_name(r, c->primary));

@@ -175,6 +175,9 @@ TEST(sites_must_exist_differ_and_hold_the_primary)
                     "written at the primary, so write the same\n");
     expect_services("services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", ""),
                     "6:5: key 'sites': 1 items; expected 2 to 6\n");
+    expect_services("services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", "")
+                        SITE("site-b", "10.0.0.2", "        switch_off_else: [ pdu ]\n"),
+                    "10:15: this site has switch_off_else, and no switch_off_program to try first\n");
 }
 
 TEST(one_server_belongs_to_one_site_of_one_service_and_one_name_too)
