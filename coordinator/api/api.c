@@ -346,9 +346,10 @@ static bool refused_as_drill(const struct api_call *c, uint64_t id)
     char fix[NAME_MAX_BYTES + 80];
 
     for (const struct service *svc = c->s->services; svc < c->s->services + c->s->service_end; svc++)
-        if (svc->present && drill_active(&svc->drill) && svc->drill.id == id) {
-            text_set(fix, sizeof fix, "coordctl incidents lists the operations; coordctl drill stop %s ends the drill",
-                     svc->config.name);
+        if (svc->present && id != 0 && (svc->drill.id == id || svc->earlier_drill.id == id)) {
+            text_set(fix, sizeof fix, "coordctl incidents lists the operations");
+            if (svc->drill.id == id && drill_active(&svc->drill))
+                text_add(fix, sizeof fix, "; coordctl drill stop %s ends the drill", svc->config.name);
             api_refuse(c->x, STATUS_NOT_FOUND, fix, "%" PRIu64 " is a drill of %s, not an operation", id,
                        svc->config.name);
             return true;

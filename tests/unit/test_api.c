@@ -544,6 +544,10 @@ TEST(a_drills_number_is_not_taken_for_an_operation_that_is_gone)
     assert_int_equal(call("POST", target, NULL), 404);
     assert_string_equal(answer_text("fix"),
                         "coordctl incidents lists the operations; coordctl drill stop app ends the drill");
+    assert_int_equal(call("POST", "/v1/services/app/drill/stop", NULL), 200);
+    assert_int_equal(call("POST", target, NULL), 404);
+    assert_says(answer_text("message"), "is a drill of app, not an operation");
+    assert_string_equal(answer_text("fix"), "coordctl incidents lists the operations");
 }
 
 TEST(a_follower_that_lacks_the_drill_says_so)
