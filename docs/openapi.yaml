@@ -610,8 +610,9 @@ components:
       properties:
         gate: { type: string, description: "its name, as --force wants it" }
         passed: { type: boolean }
+        blocks: { type: boolean, description: "it says no, and does not give way by itself as `hold_down` and `parallel` do" }
         reason: { type: string, description: "with the numbers" }
-        override: { type: boolean, description: "--force may name it" }
+        override: { type: boolean, description: "--force can override it as things stand" }
     Started:
       type: object
       properties:

@@ -13,7 +13,7 @@
 #include <string.h>
 
 /* Gates that a failover would pass by itself when the time comes: they say nothing about readiness. */
-#define GATES_OF_THE_MOMENT ((1u << GATE_HOLD_DOWN) | (1u << GATE_OPERATION) | (1u << GATE_PARALLEL))
+#define GATES_OF_THE_MOMENT ((uint32_t)GATES_THAT_DELAY | 1u << GATE_OPERATION)
 #define GATES_OF_A_STANDBY ((1u << GATE_TARGET) | (1u << GATE_STANDBY) | (1u << GATE_ABLE))
 
 void api_say(struct api_judgement *out, enum api_health health, const char *format, ...)

@@ -40,7 +40,7 @@ static void drills(FILE *out, const struct state *s)
                           schedule_score(s->services[i].schedule.scored_count));
 }
 
-/* A failover would start by itself if the primary were lost now: no gate but the hold-down blocks it, and the guard enforces the lease, so no person has to
+/* A failover would start by itself if the primary were lost now: no gate does more than delay it, and the guard enforces the lease, so no person has to
  * vouch. */
 static bool failover_possible(const struct state *s, service_id service, const struct api_node *node, int64_t now_ms)
 {
@@ -49,7 +49,7 @@ static bool failover_possible(const struct state *s, service_id service, const s
     char why[GATE_TEXT_MAX_BYTES];
 
     return node->leader != 0 && !node->behind && target != SITE_NONE && svc->lease.enforcement.enforcing &&
-           (gates_check(s, service, target, OPERATION_FAILOVER, 0, now_ms) & ~(1u << GATE_HOLD_DOWN)) == 0 &&
+           (gates_check(s, service, target, OPERATION_FAILOVER, 0, now_ms) & ~(uint32_t)GATES_THAT_DELAY) == 0 &&
            !api_no_majority(s, &node->links, svc->primary, why, sizeof why);
 }
 

@@ -199,14 +199,17 @@ struct json_t *api_view_operation(const struct state *s, const struct operation 
     return o;
 }
 
-static void add_gate(struct json_t *list, const char *name, bool passed, const char *reason, bool overridable)
+/* `gate` is its bit; 0 for an obstacle that is no gate. */
+static void add_gate(struct json_t *list, const char *name, uint32_t gate, bool passed, const char *reason,
+                     uint32_t overridable)
 {
     struct json_t *o = json_make_object();
 
     json_put_text(o, "gate", name);
     json_put_bool(o, "passed", passed);
+    json_put_bool(o, "blocks", !passed && (gate & GATES_THAT_DELAY) == 0);
     json_put_text(o, "reason", reason);
-    json_put_bool(o, "override", overridable);
+    json_put_bool(o, "override", (gate & overridable) != 0);
     json_append(list, o);
 }
 
@@ -215,16 +218,15 @@ struct json_t *api_view_gates(const struct state *s, service_id service, site_id
 {
     struct json_t *list = json_make_array();
     uint32_t no = gates_check(s, service, target, kind, overrides, now_ms);
+    uint32_t overridable = gates_overridable(s, service, target);
 
     for (enum gate g = 0; g < GATE_COUNT; g++) {
         uint32_t bit = 1u << g;
 
         if ((no & bit) != 0)
-            add_gate(list, gate_word(g), false, gates_say(s, service, target, bit, now_ms).text,
-                     (GATES_OVERRIDABLE & bit) != 0);
+            add_gate(list, gate_word(g), bit, false, gates_say(s, service, target, bit, now_ms).text, overridable);
         else if ((GATES_OF_SERVICES & bit) != 0)
-            add_gate(list, gate_word(g), true, (overrides & bit) != 0 ? "overridden" : "",
-                     (GATES_OVERRIDABLE & bit) != 0);
+            add_gate(list, gate_word(g), bit, true, (overrides & bit) != 0 ? "overridden" : "", overridable);
     }
     return list;
 }
@@ -240,12 +242,12 @@ struct json_t *api_view_obstacles(const struct state *s, service_id service, sit
     text_set(why, sizeof why, "%s",
              self->behind ? "this node is behind the leader: ask another one" : "no leader: nothing can be decided");
     majority = self->leader != 0 && !self->behind && !api_no_majority(s, &self->links, svc->primary, why, sizeof why);
-    add_gate(list, "majority", majority, majority ? "" : why, false);
+    add_gate(list, "majority", 0, majority, majority ? "" : why, 0);
     if (service_enforced(svc) && lease_live(&svc->lease) && !svc->lease.enforcement.enforcing)
-        add_gate(list, "guard", false,
+        add_gate(list, "guard", 0, false,
                  "the primary's PostgreSQL does not enforce the lease, so a person would have to switch it off: "
                  "see docs/lease_guard.md",
-                 false);
+                 0);
     return list;
 }
 

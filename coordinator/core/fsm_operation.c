@@ -166,7 +166,8 @@ static int64_t detected_first_ms(const struct state *s, const struct service *sv
 static void begin_operation(struct state *s, struct service *svc, const struct command *c)
 {
     const struct command_operation_start *in = &c->operation_start;
-    bool automatic = in->kind == OPERATION_FAILOVER;
+    /* A move by hand is never asked the gates of a failover, so its report must not say that one of them was overridden. */
+    uint32_t overrides = in->kind == OPERATION_FAILOVER ? 0 : in->overrides & ~(uint32_t)GATES_OF_FAILOVERS;
 
     svc->operation = (struct operation){ .id = s->applied_index,
                                          .kind = in->kind,
@@ -176,7 +177,7 @@ static void begin_operation(struct state *s, struct service *svc, const struct c
                                          .old_epoch = in->epoch,
                                          .detected_ms = detected_first_ms(s, svc, in),
                                          .started_ms = s->now_ms,
-                                         .overrides = automatic ? 0 : in->overrides };
+                                         .overrides = overrides };
     (void)text_copy(svc->operation.who, sizeof svc->operation.who, c->who);
     (void)text_copy(svc->operation.reason, sizeof svc->operation.reason, in->reason);
     fsm_drill_operation_began(s, svc);

@@ -507,22 +507,30 @@ static struct question about_move(const struct state *s, service_id service, sit
     return (struct question){ s, service, &s->services[service], target, kind, now_ms, .why = NULL };
 }
 
+uint32_t gates_overridable(const struct state *s, service_id service, site_id target)
+{
+    const struct service *svc = &s->services[service];
+    uint32_t gates = GATES_OVERRIDABLE;
+
+    /* Before the point of no return there is `coordctl abort`; after it a dead target must not hold the service for ever. */
+    if (svc->operation.state != OPERATION_PROMOTED)
+        gates &= ~(1u << GATE_OPERATION);
+    /* An old primary behind a closed guard may be the only one that has every write; a server that does not answer can't be promoted. */
+    if (!is_old_primary(s, svc, target))
+        gates &= ~(1u << GATE_STANDBY);
+    /* A person may give a rival's writes up, but not make a second primary beside it. */
+    if (rival_open_besides(s, svc, target) != SITE_NONE)
+        gates &= ~(1u << GATE_GAP);
+    return gates;
+}
+
 uint32_t gates_check(const struct state *s, service_id service, site_id target, enum operation_kind kind,
                      uint32_t overrides, int64_t now_ms)
 {
     const struct question q = about_move(s, service, target, kind, now_ms);
     uint32_t asked = kind == OPERATION_FAILOVER ? GATES_OF_SERVICES : GATES_OF_SERVICES - GATES_OF_FAILOVERS;
 
-    /* Before the point of no return there is `coordctl abort`; after it a dead target must not hold the service for ever. */
-    if (q.svc->operation.state != OPERATION_PROMOTED)
-        overrides &= ~(1u << GATE_OPERATION);
-    /* An old primary behind a closed guard may be the only one that has every write; a server that does not answer can't be promoted. */
-    if (!is_old_primary(s, q.svc, target))
-        overrides &= ~(1u << GATE_STANDBY);
-    /* A person may give a rival's writes up, but not make a second primary beside it. */
-    if (rival_open_besides(s, q.svc, target) != SITE_NONE)
-        overrides &= ~(1u << GATE_GAP);
-    return ask(&q, asked & ~(overrides & GATES_OVERRIDABLE));
+    return ask(&q, asked & ~(overrides & gates_overridable(s, service, target)));
 }
 
 uint32_t gates_check_approval(const struct state *s, const struct operation *proposal)
@@ -578,12 +586,11 @@ struct sentence gates_say(const struct state *s, service_id service, site_id tar
 uint32_t gates_check_member(const struct state *s, node_id node, bool leaves, uint32_t overrides)
 {
     int slot = state_member_slot(s, node);
-    uint32_t asked;
+    uint32_t asked = leaves ? 1u << GATE_LEASE : 0;
 
     if (slot < 0)
         return 0;
-    asked =
-        (member_votes(&s->members[slot]) ? 1u << GATE_QUORUM | 1u << GATE_VOTERS : 0) | (leaves ? 1u << GATE_LEASE : 0);
+    asked |= member_votes(&s->members[slot]) ? 1u << GATE_QUORUM | 1u << GATE_VOTERS : 0;
     return ask(&(struct question){ .s = s, .node = node }, asked & ~(overrides & GATES_OVERRIDABLE));
 }
 

@@ -44,6 +44,8 @@ enum {
     GATES_OF_FAILOVERS = 0 GATE_LIST(GATE_BIT_FAILOVER),
     GATES_OF_MEMBERS = 0 GATE_LIST(GATE_BIT_MEMBER),
     GATES_OF_SERVICES = (1 << GATE_COUNT) - 1 - GATES_OF_MEMBERS,
+    GATES_THAT_DELAY =
+        1 << GATE_HOLD_DOWN | 1 << GATE_PARALLEL, /* they give way by themselves, so they block no failover */
 };
 
 #define GATE_TEXT_MAX_BYTES 240
@@ -54,6 +56,8 @@ const char *gate_word(enum gate gate);
 /* "ready,gap", as --force takes them. */
 struct sentence gates_words(uint32_t gates);
 
+/* Those of GATES_OVERRIDABLE that a person may override as things stand. */
+uint32_t gates_overridable(const struct state *s, service_id service, site_id target);
 /* The gates that say no to moving `service` to `target` at display time now_ms. A gate in `overrides` says yes if it may be overridden. */
 uint32_t gates_check(const struct state *s, service_id service, site_id target, enum operation_kind kind,
                      uint32_t overrides, int64_t now_ms);
