@@ -954,6 +954,7 @@ components:
         made_with: { type: string, description: "its program" }
         operation: { $ref: "#/components/schemas/Operation" }
         proof: { type: [ string, "null" ], description: "why the old primary took no more writes; null: nothing was promoted" }
+        proof_sooner: { type: [ string, "null" ], description: "what would have given that proof sooner" }
         lost_bytes: { type: [ integer, "null" ], description: "WAL that the old primary was seen to have written and the new one lacks; null: not known, or nothing was promoted" }
         lost_at_least_bytes: { type: integer, description: "`lost_bytes`, or a lower bound where that is not known" }
         closed_since_ms: { type: integer, description: "from about when on clients could not write; 0: nothing was promoted, or the old primary did not enforce its lease" }

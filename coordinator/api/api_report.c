@@ -171,6 +171,7 @@ static void put_move(struct json_t *o, const struct state *s, const struct opera
     json_put(o, "chain", view_link(s, number_of(s, op->id)));
     json_put(o, "operation", api_view_operation(s, op, true, s->now_ms));
     json_put_text(o, "proof", op->new_epoch != 0 ? certificate_rows[op->certificate].why : NULL);
+    json_put_text(o, "proof_sooner", op->new_epoch != 0 ? certificate_rows[op->certificate].sooner : NULL);
     api_put_known(o, "lost_bytes", loss_known, lost_bytes);
     json_put_int(o, "lost_at_least_bytes", lost_bytes);
     json_put_int(o, "closed_since_ms", closed_ms);

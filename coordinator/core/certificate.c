@@ -57,6 +57,7 @@ const struct certificate_row certificate_rows[CERTIFICATE_KIND_COUNT] = {
     /* Every server of the epoch is stopped, or its guard is closed for good. Nothing that a guard does later changes this. */
     [CERT_AGENT] = { .word = "AGENT",
                      .why = "its own coordinator had fenced it",
+                     .sooner = "a PostgreSQL that stops faster",
                      .fact = FACT_CERTIFICATE,
                      .giver = GIVER_HOLDER,
                      .step = STEP_FENCE,
@@ -65,6 +66,7 @@ const struct certificate_row certificate_rows[CERTIFICATE_KIND_COUNT] = {
     /* Anybody may switch the machine on again: then only its guard keeps the server closed. */
     [CERT_DEVICE] = { .word = "DEVICE",
                       .why = "its machine was read back as off",
+                      .sooner = "a fence agent that answers faster",
                       .fact = FACT_CERTIFICATE,
                       .giver = GIVER_NODE,
                       .step = STEP_SWITCH_OFF,
@@ -73,6 +75,7 @@ const struct certificate_row certificate_rows[CERTIFICATE_KIND_COUNT] = {
                       .needs_guard = true },
     [CERT_ACK_FENCE] = { .word = "ACK_FENCE",
                          .why = "each write needed the standby, which no longer confirmed any",
+                         .sooner = "a standby that answers at once",
                          .fact = FACT_CERTIFICATE_SEVERED,
                          .giver = GIVER_NODE,
                          .step = STEP_SEVER,
@@ -82,6 +85,7 @@ const struct certificate_row certificate_rows[CERTIFICATE_KIND_COUNT] = {
     /* Given when certificate_expiry_is_proof(). */
     [CERT_EXPIRED] = { .word = "EXPIRED",
                        .why = "its lease had ended, and its PostgreSQL enforced that",
+                       .sooner = "a shorter lease: timing.ttl, or another profile",
                        .fact = FACT_CERTIFICATE_EXPIRED,
                        .giver = GIVER_LOG,
                        .covers_promises = true,
@@ -90,6 +94,7 @@ const struct certificate_row certificate_rows[CERTIFICATE_KIND_COUNT] = {
     /* An operator can look at a server, but not at the promises that nodes have given. */
     [CERT_OPERATOR] = { .word = "OPERATOR",
                         .why = "a person vouched for it",
+                        .sooner = "lease_guard, and accept_vm_pause or a fence agent",
                         .fact = FACT_CERTIFICATE,
                         .giver = GIVER_PERSON },
 };

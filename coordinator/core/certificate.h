@@ -42,8 +42,9 @@ struct judgement {
 
 struct certificate_row {
     const char *word;
-    const char *why; /* for reports: why the old primary took no more writes */
-    enum fact fact;  /* the event that announces the certificate */
+    const char *why;    /* for reports: why the old primary took no more writes */
+    const char *sooner; /* and what would have given the proof sooner */
+    enum fact fact;     /* the event that announces the certificate */
 
     /* Who may give it. `step` and `judge` are set for GIVER_HOLDER and GIVER_NODE only. */
     enum certificate_giver giver;

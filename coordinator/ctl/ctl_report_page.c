@@ -222,17 +222,6 @@ void ctl_report_proofs(struct ctl_page *page, const struct json_t *record)
 
 /* ---- where the time went ---- */
 
-/* Advice for a faster fence. The advice depends on which proof arrived first, because that proof ended the wait. */
-static const char *fence_advice(const struct json_t *record)
-{
-    const char *kind = ctl_word(operation_of(record), "certificate");
-
-    if (strcmp(kind, "EXPIRED") == 0)
-        return "a shorter lease: timing.ttl, or another profile";
-    return strcmp(kind, "OPERATOR") == 0 ? "lease_guard at every site: then no person has to vouch"
-                                         : "a PostgreSQL that stops faster";
-}
-
 /* From the step that ended last, back through what each has waited for. Only a step on this path shortens the whole. Both have SENTENCE_MAX_BYTES. */
 static void critical_path(const struct json_t *record, char *path, char *advice)
 {
@@ -274,7 +263,8 @@ void ctl_report_phases(struct ctl_page *page, const char *heading, const struct 
         { "decision_ms", "decision", called, "start",
           is_kind(record, "failover") ? "timing: hold_down, local_grace; mode: auto" : "an earlier order" },
         { "preparation_ms", "preparation", "start", "prepared", "" }, /* clients still write */
-        { "fence_ms", "fence", is_kind(record, "switchover") ? "prepared" : "start", "proof", fence_advice(record) },
+        { "fence_ms", "fence", is_kind(record, "switchover") ? "prepared" : "start", "proof",
+          ctl_word_or(record, "proof_sooner", "") },
         { "choice_ms", "choice", "proof", "PROMOTE", "a standby that answers at once" },
         { "promotion_ms", "promotion", "PROMOTE", "first write", "less WAL to replay: max_lag" },
         { "takeover_ms", "takeover", "first write", "last step", takeover },

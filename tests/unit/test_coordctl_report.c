@@ -157,6 +157,8 @@ TEST(the_loss_is_told_first)
                      "site-a wrote.\n");
     assert_says(out, "objectives   to lose at most 1MiB of WAL, and to recover within 60.0 s\n");
     assert_says(out, "proof        site-a took no more writes: its own coordinator had fenced it (AGENT)\n");
+    assert_int_equal(run("report", id, "--json"), 0);
+    assert_says(out, "a PostgreSQL that stops faster");
     assert_int_equal(run("promote", "site-a", "--force=standby,ready", "--reason", "x", "--confirm", "app"), 0);
     assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
     assert_int_equal(run("report", id), 0);
