@@ -960,13 +960,13 @@ components:
         closed_since_ms: { type: integer, description: "from about when on clients could not write; 0: nothing was promoted, or the old primary did not enforce its lease" }
         closed_ms: { type: [ integer, "null" ], description: "for about how long clients could not write; null: no write was seen yet" }
         recovery_ms: { type: [ integer, "null" ], description: "from the same moment until all steps of `takeover` had succeeded; null: they have not" }
+        lacks_partner: { type: boolean, description: "`sync`: no standby has confirmed a write since the move, so clients have waited longer than these two spans" }
         objective:
           type: [ object, "null" ]
           description: what the configuration wants now; null, like the last two, when the service was removed
           properties:
             recovery_ms: { type: integer, description: "the service's `objective`; 0: none" }
             lost_bytes: { type: integer, description: "its `max_lag`" }
-            needs_rejoin: { type: boolean, description: "after a move, clients can write only when the old primary is a standby" }
         phases:
           type: object
           description: spans in milliseconds; null where the phase did not happen

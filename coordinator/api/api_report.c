@@ -119,7 +119,6 @@ static struct json_t *view_objective(const struct service_config *config)
 
     json_put_int(o, "recovery_ms", config->objective_ms);
     json_put_int(o, "lost_bytes", (int64_t)config->max_lag_bytes);
-    json_put_bool(o, "needs_rejoin", config->mode != MODE_SHADOW && service_config_needs_rejoin(config));
     return o;
 }
 
@@ -176,7 +175,9 @@ static void put_move(struct json_t *o, const struct state *s, const struct opera
     json_put_int(o, "lost_at_least_bytes", lost_bytes);
     json_put_int(o, "closed_since_ms", closed_ms);
     put_span(o, "recovery_ms", operation_recovery_ms(op));
-    put_span(o, "closed_ms", span(closed_ms, written_ms));
+    put_span(o, "closed_ms",
+             span(closed_ms, written_ms != 0 && op->partner_ms > written_ms ? op->partner_ms : written_ms));
+    json_put_bool(o, "lacks_partner", op->needs_partner && op->partner_ms == 0);
     json_put(o, "phases", view_phases(op));
 }
 

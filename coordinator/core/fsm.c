@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/fsm_internal.h"
+#include "core/partner.h"
 #include "core/rival.h"
 #include "core/standby.h"
 #include "core/verdict.h"
@@ -86,6 +87,7 @@ void fsm_apply(struct state *s, uint64_t index, const struct command *c, struct 
             standby_follow(s, (service_id)i);
             rival_follow(s, (service_id)i);
             fsm_drill_follow(s, &s->services[i]);
+            partner_follow(s, &s->services[i]); /* after the drill, which judges the wait up to its end */
             schedule_follow(s, (service_id)i);
             outage_follow(s, &s->services[i], index);
         }

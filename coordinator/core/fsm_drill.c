@@ -229,18 +229,19 @@ static void wait_for_person(struct state *s, struct service *svc, enum fact why)
     event_add(s, why, (service_id)(svc - s->services), svc->primary, svc->drill.id, "");
 }
 
-/* The move has ended with coord's own first write, but the clients of a `sync` service still wait for a standby that confirms. */
+/* coord's own first write needs no partner, but the clients of a `sync` service still wait for one. A runbook may have taken the move's place meanwhile. */
 static void judge_wait_for_partner(const struct state *s, struct service *svc)
 {
     const struct operation *op = &svc->operation;
-    /* After a switchover that wait becomes an outage only when the primary has run out of patience. */
-    int64_t noticed_ms = op->ended_ms + (PARTNER_PATIENCE + 2) * (int64_t)svc->config.timing.renew_ms, closed_ms;
+    int64_t closed_ms;
 
-    if (svc->drill.phase != DRILL_AWAY || op->drill != svc->drill.id || op->new_epoch == 0 || !partner_strict(svc) ||
-        !svc->outage.lasts || svc->outage.began_ms > noticed_ms)
+    if (svc->partnerless_move == 0 || !drill_active(&svc->drill))
         return;
+    for (unsigned i = 0; op->id != svc->partnerless_move && i < INCIDENTS_MAX; i++)
+        op = &s->incidents[i];
     closed_ms = s->now_ms - operation_closed_since(op);
-    if (svc->config.objective_ms != 0 && closed_ms > svc->config.objective_ms)
+    if (op->id == svc->partnerless_move && op->drill == svc->drill.id && svc->config.objective_ms != 0 &&
+        closed_ms > svc->config.objective_ms)
         svc->drill.detail = phrase_of(PHRASE_TOO_SLOW, "%s\t%" PRId64 "\t%" PRIu32, state_site_name(s, op->to),
                                       closed_ms, svc->config.objective_ms);
 }
@@ -259,11 +260,14 @@ static bool has_arrived(const struct service *svc)
 static void judge_stay(const struct state *s, struct service *svc)
 {
     struct drill *d = &svc->drill;
+    /* The wait for the first partner belongs to the way out. */
+    bool lost_partner =
+        d->phase != DRILL_RETURNS && svc->partnerless_move == 0 && svc->outage.lasts && partner_blocks(svc);
 
     if (!has_arrived(svc))
         return;
     /* No outage begins in a pause. */
-    if (outage_is_of_primary(svc, s->now_ms) ||
+    if (outage_is_of_primary(svc, s->now_ms) || lost_partner ||
         (d->phase == DRILL_AWAY && !service_enforced(svc) && verdict_accuses_primary(svc)))
         d->detail = phrase_of(PHRASE_OUTAGE_AWAY, "%s", state_site_name(s, svc->primary));
     else if (d->phase == DRILL_AWAY && s->now_ms - d->phase_ms >= SETTLE_MS && !phrase_given(&d->detail) &&

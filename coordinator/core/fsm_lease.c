@@ -486,6 +486,8 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     op->wrote_on = wrote_on;
     op->unleased = unleased;
     op->synchronous = partner_fences(svc);
+    op->needs_partner = partner_strict(svc);
+    svc->partnerless_move = op->needs_partner ? op->id : 0;
     svc->partner = (struct partner){ .site = SITE_NONE };
     partner_choose(s, svc, FACT_UNSYNCED_CONFIG); /* no event: no partner is in sync here */
     op->to = in->site;

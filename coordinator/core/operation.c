@@ -227,7 +227,7 @@ int64_t operation_closed_since(const struct operation *op)
 
 int64_t operation_recovery_ms(const struct operation *op)
 {
-    int64_t since_ms = operation_closed_since(op), ended_ms = since_ms;
+    int64_t since_ms = operation_closed_since(op), ended_ms = op->partner_ms > since_ms ? op->partner_ms : since_ms;
 
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++) {
         if ((run->step != STEP_CANARY && run->step != STEP_TAKEOVER) || operation_run_is_elsewhere(op, run))

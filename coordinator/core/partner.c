@@ -184,3 +184,16 @@ void partner_renewed(struct state *s, struct service *svc)
     else if (may_be_given_up(s, svc))
         on_unconfirmed(s, svc);
 }
+
+/* The move may have ended long before, so its copy among the incidents is updated, too. */
+void partner_follow(struct state *s, struct service *svc)
+{
+    if (svc->partnerless_move == 0 || (partner_strict(svc) && !svc->partner.in_sync))
+        return;
+    if (svc->operation.id == svc->partnerless_move)
+        svc->operation.partner_ms = s->now_ms;
+    for (unsigned i = 0; i < INCIDENTS_MAX; i++)
+        if (s->incidents[i].id == svc->partnerless_move)
+            s->incidents[i].partner_ms = s->now_ms;
+    svc->partnerless_move = 0;
+}

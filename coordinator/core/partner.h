@@ -70,5 +70,7 @@ void partner_configured(struct state *s, struct service *svc, bool was_wanted);
 void partner_enforcement_switched(struct state *s, struct service *svc);
 /* Call after a renewal, when the lease holds the new report. */
 void partner_renewed(struct state *s, struct service *svc);
+/* Call after each entry. Records when the clients of a moved service have stopped waiting for a partner. */
+void partner_follow(struct state *s, struct service *svc);
 
 #endif

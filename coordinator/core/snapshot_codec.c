@@ -140,6 +140,7 @@ static void visit_operation(struct codec *c, struct operation *op)
     codec_u64(c, &op->new_epoch);
     CODEC_ENUM(c, &op->certificate, CERTIFICATE_KIND_COUNT);
     codec_bool(c, &op->synchronous);
+    codec_bool(c, &op->needs_partner);
     codec_bool(c, &op->unleased);
     codec_bool(c, &op->wrote_on);
     codec_time(c, &op->detected_ms);
@@ -148,6 +149,7 @@ static void visit_operation(struct codec *c, struct operation *op)
     codec_time(c, &op->certified_ms);
     codec_time(c, &op->promoted_ms);
     codec_time(c, &op->ended_ms);
+    codec_time(c, &op->partner_ms);
     for (unsigned i = 0; i < FOLLOWED_COUNT; i++)
         codec_time(c, &op->followed_ms[i]);
     codec_text(c, op->who, sizeof(op->who));
@@ -228,6 +230,7 @@ static void visit_service(struct codec *c, struct service *svc)
     codec_record(c, &service_record, &svc->config);
     codec_u64(c, &svc->config_version);
     codec_u64(c, &svc->configured_index);
+    codec_u64(c, &svc->partnerless_move);
     codec_u16(c, &svc->takeover_owed);
     codec_mask8(c, &svc->undo_owed, SITES_MAX);
     codec_mask8(c, &svc->undo_aborted, SITES_MAX);

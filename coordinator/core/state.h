@@ -110,6 +110,7 @@ struct service {
     struct mark mark;
     struct trail trail;
     struct partner partner;
+    operation_id partnerless_move; /* the move since which clients have waited for a partner; 0: none */
     struct lease lease;
     int64_t renewed_ms;  /* when the lease was last extended: the primary served until about then */
     int64_t written_ms;  /* likewise, unless that renewal showed that nothing more was written */

@@ -46,7 +46,6 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *moves = json_look(record, "moves"), *drill = drill_of(record);
     bool forgotten = json_look_bool(record, "moves_forgotten");
-    bool longer = json_look_bool(json_look(record, "objective"), "needs_rejoin");
     size_t count = 0;
     char text[SENTENCE_MAX_BYTES] = "Clients could not write";
 
@@ -56,7 +55,7 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
 
         if (has_moved(move))
             text_add(text, sizeof text, "%s for %s%s on the way to %s", count++ > 0 ? ", and" : "",
-                     longer && closed_ms >= 0 ? "more than " : "",
+                     json_look_bool(move, "lacks_partner") && closed_ms >= 0 ? "more than " : "",
                      closed_ms >= 0 ? ctl_span(closed_ms).text : "a time that is not measured",
                      ctl_word(json_look(move, "operation"), "to"));
     }

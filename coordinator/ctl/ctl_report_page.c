@@ -85,7 +85,7 @@ static void say_closed(struct ctl_page *page, const struct json_t *record)
         ctl_page_text(page, "For how long clients could not write is not known.");
     else if (closed_ms < 0)
         ctl_page_text(page, "Clients could not write from about %s UTC on; no write was seen since.", from.text);
-    else if (json_look_bool(json_look(record, "objective"), "needs_rejoin"))
+    else if (json_look_bool(record, "lacks_partner"))
         ctl_page_text(page, "Clients could not write for more than %s, from %s UTC on.", ctl_span(closed_ms).text,
                       from.text);
     else
@@ -143,11 +143,11 @@ void ctl_report_recovery(struct ctl_page *page, const struct json_t *move, const
     struct ctl_text judged = ctl_format(" The objective of %s was %s.", ctl_span(wanted_ms).text,
                                         recovery_ms <= wanted_ms ? "met" : "missed");
 
-    if (json_look_bool(objective, "needs_rejoin") && recovery_ms >= 0)
+    if (json_look_bool(move, "lacks_partner") && recovery_ms >= 0)
         ctl_page_text(
             page,
             "With the steps that follow the database, the move to %s took %s. Replication is sync, so clients "
-            "could write only later, when the old primary had become a standby. These times leave that out.%s",
+            "had to wait for a standby after that. The end of that wait was not seen, and these times leave it out.%s",
             to, ctl_span(recovery_ms).text, wanted_ms > 0 && recovery_ms > wanted_ms ? judged.text : "");
     else if (recovery_ms >= 0 && ctl_number(move, "closed_since_ms", 0) <= 0)
         ctl_page_text(page,

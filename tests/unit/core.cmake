@@ -1,7 +1,7 @@
 if(TARGET coord_core)
   coord_room(core_fixture SOURCES ${CMAKE_CURRENT_LIST_DIR}/core_apply.c ${CMAKE_CURRENT_LIST_DIR}/core_fixture.c ${CMAKE_CURRENT_LIST_DIR}/core_leader_fixture.c LINKS coord_core cmocka)
   set(core_tests admission clocks mark partner partner_paused promotion rejoin rival glass standby policy opinion lease certificate verdict gates operation plan switch_off state fsm_cluster fsm_lease fsm_operation promises takeover runbook outage
-      drill drill_stay isolated schedule early others executor leader leader_drive leader_successor give_up members switchover)
+      drill drill_stay drill_sync isolated schedule early others executor leader leader_drive leader_successor give_up members switchover)
   foreach(module ${core_tests})
     coord_test(test_core_${module} unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_core_${module}.c LINKS core_fixture)
   endforeach()

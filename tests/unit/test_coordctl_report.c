@@ -136,18 +136,6 @@ TEST(hostile_text_stays_text)
     }
 }
 
-TEST(the_objective_is_not_called_met_where_clients_wait_for_a_standby)
-{
-    promote(NULL);
-    change_services("replication: async\n", "replication: sync\n");
-    assert_int_equal(run("report", id), 0);
-    assert_says(out, "Replication is sync");
-    assert_null(strstr(out, "was met"));
-    change_services("objective: 1m\n", "objective: 1ms\n");
-    assert_int_equal(run("report", id), 0);
-    assert_says(out, "was missed");
-}
-
 TEST(the_loss_is_told_first)
 {
     promote(NULL);
@@ -313,12 +301,23 @@ TEST(a_gate_that_was_forced_on_the_way_home_is_a_deviation_of_the_drill)
 
 TEST(the_clients_of_a_sync_service_have_waited_longer_than_was_measured)
 {
-    make_page("{\"closed_since_ms\":1,\"closed_ms\":230,\"objective\":{\"needs_rejoin\":true},\"operation\":{\"past_no_"
+    make_page("{\"closed_since_ms\":1,\"closed_ms\":230,\"lacks_partner\":true,\"operation\":{\"past_no_"
               "return\":true}}");
     assert_says(out, "Clients could not write for more than 0.23 s");
-    make_page("{\"drill\":{\"mode\":\"switchover\"},\"objective\":{\"needs_rejoin\":true},"
-              "\"moves\":[{\"closed_ms\":230,\"operation\":{\"new_epoch\":2,\"to\":\"b\"}}]}");
+    make_page("{\"drill\":{\"mode\":\"switchover\"},"
+              "\"moves\":[{\"lacks_partner\":true,\"closed_ms\":230,\"operation\":{\"new_epoch\":2,\"to\":\"b\"}}]}");
     assert_says(out, "for more than 0.23 s on the way to b");
+}
+
+TEST(the_objective_is_not_called_met_where_clients_wait_for_a_standby)
+{
+    make_page("{\"recovery_ms\":230,\"lacks_partner\":true,\"objective\":{\"recovery_ms\":60000},\"operation\":{\"past_"
+              "no_return\":true}}");
+    assert_says(out, "Replication is sync");
+    assert_null(strstr(out, "was met"));
+    make_page("{\"recovery_ms\":230,\"lacks_partner\":true,\"objective\":{\"recovery_ms\":1},\"operation\":{\"past_no_"
+              "return\":true}}");
+    assert_says(out, "was missed");
 }
 
 TEST(what_was_seen_lost_need_not_be_all)

@@ -1,5 +1,4 @@
 /* A drill is driven by the operations that there are anyway: away, a while there, and home. Whatever else moves the service ends it. */
-#include "core/partner.h"
 #include "core_drill_fixture.h"
 
 #include "core/stand_down.h"
@@ -556,23 +555,6 @@ TEST_ON(no_loss_is_simulated_that_switches_off_the_standby_of_another_service, s
     assert_says(phrase_say(why).text, "another service has a server there");
     other->views[A].executor = 9; /* on another machine of that site */
     assert_false(drill_refused(&k->state, APP, DRILL_LOSS, B, &why));
-}
-
-TEST_ON(the_wait_of_a_sync_service_for_its_standby_counts_against_the_objective, struct core *k)
-{
-    struct service *svc = core_app(k);
-
-    svc->config.objective_ms = 60000;
-    go_away(k);
-    svc->config.replication = REPLICATION_SYNC;
-    k->partner.required = true;
-    for (unsigned i = 0; i <= PARTNER_PATIENCE; i++)
-        assert_accepted(core_renew(k, true), k);
-    assert_false(phrase_given(&drill(k)->detail));
-    assert_int_equal(svc->outage.site, A); /* not the primary, which is well */
-    core_pass(k, 60001);
-    assert_accepted(core_renew(k, true), k);
-    assert_says(phrase_say(drill(k)->detail).text, "to site-b missed the objective");
 }
 
 TEST_ON(a_switchover_whose_fence_was_repeated_counts_from_before_the_first_attempt, struct core *k)
