@@ -984,7 +984,7 @@ components:
             total_ms: { type: [ integer, "null" ], description: "verdict to the end" }
         chain: { type: [ object, "null" ], description: "the operation's link in the cluster's chain (docs/reports.md)" }
         drill: { type: object, description: "in the report of a drill, in place of `operation`" }
-        moves: { type: array, items: { type: object }, description: "of a drill: its operations, each with the members that describe one here" }
+        moves: { type: array, items: { type: object }, description: "of a drill: its operations, each with the members that describe one here, and with `allowed_bytes`, the WAL that it may lose" }
         lines: { type: array, items: { $ref: "#/components/schemas/Event" } }
         lines_forgotten: { type: boolean, description: "later events have pushed some of that time out, so `lines` may lack some" }
         moves_forgotten: { type: boolean, description: "of a drill: later operations have pushed some of that time out, so its `moves` may lack some" }

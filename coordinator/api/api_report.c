@@ -223,6 +223,7 @@ static void add_move(struct json_t *moves, const struct state *s, const struct d
         return;
     move = json_make_object();
     put_move(move, s, op);
+    json_put_int(move, "allowed_bytes", (int64_t)drill_allowed_loss_bytes(&s->services[op->service], op));
     json_append(moves, move);
 }
 

@@ -320,3 +320,8 @@ bool drill_next(const struct state *s, service_id service, int64_t now_ms, struc
     phrase_put(out->operation_start.reason, DETAIL_MAX_BYTES, why);
     return true;
 }
+
+uint64_t drill_allowed_loss_bytes(const struct service *svc, const struct operation *op)
+{
+    return op->kind == OPERATION_FAILOVER && !op->synchronous ? svc->config.max_lag_bytes : 0;
+}

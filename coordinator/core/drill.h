@@ -104,6 +104,8 @@ bool drill_ends(const struct state *s, service_id service, int64_t now_ms, struc
 bool drill_outranks(const struct service *svc);
 /* For the leader, while no operation is under way, or if drill_outranks(). True: `out` is what the drill needs now. */
 bool drill_next(const struct state *s, service_id service, int64_t now_ms, struct command *out);
+/* How much WAL this move of a drill may lose. */
+uint64_t drill_allowed_loss_bytes(const struct service *svc, const struct operation *op);
 /* A clone may exist, at a site that the service still has. */
 bool drill_owes_teardown(const struct service *svc);
 

@@ -124,7 +124,7 @@ static void judge_move(const struct state *s, struct service *svc)
     int64_t recovery_ms = operation_recovery_ms(op);
     bool known;
     uint64_t lost_bytes = promotion_lost_bytes(op, &known);
-    uint64_t allowed_bytes = op->kind == OPERATION_FAILOVER && !op->synchronous ? svc->config.max_lag_bytes : 0;
+    uint64_t allowed_bytes = drill_allowed_loss_bytes(svc, op);
 
     if (recovery_ms < 0)
         svc->drill.detail = phrase_of(PHRASE_UNMEASURED, "%s", state_site_name(s, op->to));

@@ -108,13 +108,14 @@ static void say_objectives(struct ctl_page *page, const struct json_t *record)
     const struct json_t *moves = json_look(record, "moves"), *objective = json_look(record, "objective");
     int64_t wanted_ms = ctl_number(objective, "recovery_ms", 0);
     struct ctl_text wanted = wanted_ms > 0 ? ctl_span(wanted_ms) : ctl_format("none");
-    struct ctl_text allowed = ctl_report_size(ctl_number(objective, "lost_bytes", 0));
 
     ctl_page_heading(page, "Against the objectives");
     ctl_page_table(page, headings, 8);
     for (size_t i = 0; i < json_item_count(moves); i++) {
         const struct json_t *move = json_item(moves, i), *operation = json_look(move, "operation");
         struct ctl_text way = ctl_format("%s to %s", ctl_word(operation, "from"), ctl_word(operation, "to"));
+        int64_t allowed_bytes = ctl_number(move, "allowed_bytes", 0);
+        struct ctl_text allowed = allowed_bytes > 0 ? ctl_report_size(allowed_bytes) : ctl_format("none");
         struct ctl_text began = ctl_utc(ctl_number(operation, "started_ms", 0), false);
 
         ctl_page_row(page, (const char *const[]){ way.text, ctl_word(operation, "kind"), began.text,

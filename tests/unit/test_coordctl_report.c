@@ -320,6 +320,14 @@ TEST(the_objective_is_not_called_met_where_clients_wait_for_a_standby)
     assert_says(out, "was missed");
 }
 
+TEST(each_move_of_a_drill_has_the_allowance_that_it_was_judged_by)
+{
+    make_page("{\"drill\":{\"mode\":\"switchover\"},\"objective\":{\"lost_bytes\":1048576},\"moves\":[{\"allowed_"
+              "bytes\":2097152},{\"allowed_bytes\":0}]}");
+    assert_says(out, "2MiB");
+    assert_null(strstr(out, "1MiB"));
+}
+
 TEST(what_was_seen_lost_need_not_be_all)
 {
     make_page("{\"lost_bytes\":1024,\"operation\":{\"past_no_return\":true,\"from\":\"a\",\"to\":\"b\"}}");
