@@ -50,7 +50,7 @@ static void write_message(const struct notifier *n, const struct line *line, int
     const bool over = !svc->outage.lasts;
     const char *text = over ? config->resolved : config->text;
     const int64_t at_ms = over ? svc->outage.ended_ms : now_ms;
-    const struct estimate end = estimate_of(s, &svc->operation, now_ms);
+    const struct estimate end = estimate_of_outage(s, svc, now_ms);
     char times[4][MESSAGE_TIME_MAX_BYTES], span[TEXT_SPAN_MAX_BYTES], cause[DETAIL_MAX_BYTES], status[STATUS_MAX_BYTES];
     const char *const values[WORD_COUNT] = {
         [WORD_SERVICE] = svc->config.name,

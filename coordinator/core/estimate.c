@@ -27,7 +27,8 @@ int64_t estimate_step_ms(const struct state *s, const struct operation *op, cons
     return longest_ms;
 }
 
-struct estimate estimate_of(const struct state *s, const struct operation *op, int64_t now_ms)
+/* `runs` has a bit for each run that counts. */
+static struct estimate estimate_runs(const struct state *s, const struct operation *op, uint32_t runs, int64_t now_ms)
 {
     struct estimate e = { .known = op->state == OPERATION_PROMOTED || op->state == OPERATION_WORKING };
     int64_t ends_in_ms[RUNS_MAX] = { 0 };
@@ -37,7 +38,7 @@ struct estimate estimate_of(const struct state *s, const struct operation *op, i
         int64_t last_ms, spent_ms = run->state == RUN_ASSIGNED ? now_ms - run->assigned_ms : 0;
         uint32_t behind = plan_run_behind(&s->services[op->service].config, op, run);
 
-        if (run_ended(run))
+        if (run_ended(run) || (runs & 1u << i) == 0)
             continue;
         last_ms = estimate_step_ms(s, op, run);
         e.known = last_ms >= 0 && state_heard(s, plan_run_node(s, op, run));
@@ -50,4 +51,18 @@ struct estimate estimate_of(const struct state *s, const struct operation *op, i
             e.left_ms = ends_in_ms[i];
     }
     return e;
+}
+
+struct estimate estimate_of(const struct state *s, const struct operation *op, int64_t now_ms)
+{
+    return estimate_runs(s, op, UINT32_MAX, now_ms);
+}
+
+struct estimate estimate_of_outage(const struct state *s, const struct service *svc, int64_t now_ms)
+{
+    uint32_t runs = outage_open_runs(svc);
+
+    if (runs == 0 || svc->partnerless_move != 0) /* clients wait for something else than a step */
+        return (struct estimate){ 0 };
+    return estimate_runs(s, &svc->operation, runs, now_ms);
 }

@@ -14,5 +14,7 @@ struct estimate {
 /* How long the step took in the last operation of the same sort, at its slowest site; -1: not known. */
 int64_t estimate_step_ms(const struct state *s, const struct operation *op, const struct step_run *run);
 struct estimate estimate_of(const struct state *s, const struct operation *op, int64_t now_ms);
+/* The same for the steps that clients wait for. It is not known while they also wait for a partner. */
+struct estimate estimate_of_outage(const struct state *s, const struct service *svc, int64_t now_ms);
 
 #endif

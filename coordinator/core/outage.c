@@ -87,6 +87,11 @@ static uint32_t runs_needed_by(const struct service *svc,
     return runs;
 }
 
+uint32_t outage_open_runs(const struct service *svc)
+{
+    return runs_needed_by(svc, serves_clients);
+}
+
 /* DNS waits for an approval. The application may pass its health check while no client finds it. */
 static bool is_forgotten(const struct state *s, const struct service *svc, const struct step_run *run)
 {
@@ -106,7 +111,7 @@ static bool move_by_hand_stuck(const struct state *s, const struct service *svc)
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
         if (run->state == RUN_PENDING &&
             (run_tries(run) >= (run_held(run) ? 1 : TAKEOVER_ATTEMPTS) || is_forgotten(s, svc, run)) &&
-            (runs_needed_by(svc, serves_clients) & 1u << (run - op->runs)) != 0)
+            (outage_open_runs(svc) & 1u << (run - op->runs)) != 0)
             return true;
     return op->promoted_ms <= s->now_ms - START_MS && clients_wait(svc) && verdict_application_fails(s, svc);
 }

@@ -56,6 +56,8 @@ bool outage_is_long_unusable(const struct outage *outage, int64_t now_ms);
 bool outage_waits_for_entry(const struct outage *outage, int64_t now_ms);
 /* An outage lasts, and the present primary has failed or cannot be used. The outage may have begun with the loss of another site. */
 bool outage_is_of_primary(const struct service *svc, int64_t now_ms);
+/* A bit for each run of the operation that clients wait for. The checkpoint and the steps at other sites count only if such a run comes after them. */
+uint32_t outage_open_runs(const struct service *svc);
 /* Before `next` replaces the service's configuration: each receiver keeps what it was told, and a new one hears of no outage that is over. */
 void outage_configure(struct service *svc, const struct service_config *next, int64_t now_ms);
 /* Identifies what the operation needs from a person now: an approval, a fence, or a step. 0: nothing. */

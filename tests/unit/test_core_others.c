@@ -60,6 +60,26 @@ TEST_ON(the_step_is_expected_to_take_as_long_as_at_its_slowest_site, struct core
     assert_int_equal(estimate_of(&k->state, core_operation(k), k->now_ms).left_ms / 1000, 60);
 }
 
+TEST_ON(clients_are_not_told_to_wait_for_a_step_at_another_site, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    config.takeover[2].at = AT_OTHERS;
+    assert_accepted(core_configure(k, &config) && core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    assert_accepted(core_step(k, STEP_DNS, A) && core_step(k, STEP_APP, A) && core_assign(k, STEP_VERIFY, B), k);
+    core_pass(k, 60000);
+    assert_accepted(core_done(k, STEP_VERIFY, B) && core_renew(k, true) && core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    assert_int_equal(estimate_of(&k->state, core_operation(k), k->now_ms).left_ms / 1000, 60);
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_true(estimate_of_outage(&k->state, core_app(k), k->now_ms).known);
+    assert_int_equal(estimate_of_outage(&k->state, core_app(k), k->now_ms).left_ms / 1000, 0);
+    core_app(k)->partnerless_move = core_operation(k)->id;
+    assert_false(estimate_of_outage(&k->state, core_app(k), k->now_ms).known);
+    core_app(k)->partnerless_move = 0;
+    assert_accepted(core_step(k, STEP_DNS, A) && core_step(k, STEP_APP, A), k);
+    assert_false(estimate_of_outage(&k->state, core_app(k), k->now_ms).known);
+}
+
 TEST_ON(a_failover_leaves_the_lost_site_out_and_still_counts_as_whole, struct core *k)
 {
     configure(k);
