@@ -200,6 +200,14 @@ static void add_up_short_outages(struct service *svc, int64_t now_ms)
     }
 }
 
+/* A runbook that was aborted last week says nothing about this outage. */
+static bool skipped_since_it_began(const struct service *svc)
+{
+    const struct operation *op = &svc->operation;
+
+    return operation_skipped(op) != NULL && (operation_active(op) || op->ended_ms >= svc->outage.began_ms);
+}
+
 void outage_follow(const struct state *s, struct service *svc, uint64_t index)
 {
     struct outage *outage = &svc->outage;
@@ -211,7 +219,7 @@ void outage_follow(const struct state *s, struct service *svc, uint64_t index)
         outage->unusable_ms = 0;
     else if (outage->unusable_ms == 0)
         outage->unusable_ms = s->now_ms;
-    outage->step_skipped = outage->lasts && (outage->step_skipped || operation_skipped(&svc->operation) != NULL);
+    outage->step_skipped = outage->lasts && (outage->step_skipped || skipped_since_it_began(svc));
     if (!outage->lasts && service_enforced(svc) && (lost = site_lost(s, svc)) != SITE_NONE) {
         keep_incidents_open(svc, s->now_ms);
         add_up_short_outages(svc, s->now_ms);

@@ -338,3 +338,14 @@ TEST_ON(a_late_approval_repeats_no_step, struct core *k)
     core_expect_reason(k, "has been tried already");
     assert_accepted(core_begin(k, "dns"), k);
 }
+
+TEST_ON(a_step_that_was_skipped_before_an_outage_does_not_keep_it_open, struct core *k)
+{
+    assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    assert_accepted(core_skip(k, "dns") && core_skip(k, "app") && core_skip(k, "verify"), k);
+    core_pass(k, 1000);
+    core_lose_a(k);
+    assert_accepted(core_pass_in_log(k, 1), k);
+    assert_true(core_app(k)->outage.lasts);
+    assert_false(core_app(k)->outage.step_skipped);
+}
