@@ -157,7 +157,7 @@ static void send_to_pagerduty(struct message_sending *m)
 }
 
 /* `id` NULL: a new incident. An update leaves the status as people have set it. */
-static void write_incident(struct message_sending *m, const char *id)
+static void write_incident(struct message_sending *m, const char *id, http_cb then)
 {
     const struct message *message = &m->message;
     struct json_t *o = json_make_object(), *incident = json_make_object();
@@ -177,7 +177,7 @@ static void write_incident(struct message_sending *m, const char *id)
     }
     json_put(o, "incident", incident);
     text_set(path, sizeof path, "/incidents%s%s", id != NULL ? "/" : "", id != NULL ? id : "");
-    ask(m, id != NULL ? "PATCH" : "POST", path, o, on_answer);
+    ask(m, id != NULL ? "PATCH" : "POST", path, o, then);
 }
 
 static void ask_next_page(struct message_sending *m, http_cb then)
@@ -196,6 +196,19 @@ static void read_again(struct message_sending *m)
     m->reads_again = true;
     m->page = 0;
     ask_next_page(m, on_unresolved);
+}
+
+/* Statuspage may have taken a first try only after the second had looked for it. Then two incidents are open, and each must be resolved. */
+static void on_twin_resolved(void *ctx, const struct http_response *response, const struct error *err)
+{
+    struct message_sending *m = ctx;
+
+    if (err != NULL || response->status_code / 100 != 2)
+        on_answer(m, response, err);
+    else if (m->cancelled)
+        on_answer(m, NULL, &(struct error){ STATUS_CANCELED, "canceled" });
+    else
+        read_again(m);
 }
 
 /* Each incident carries all its updates, so the list grows for as long as an outage lasts. */
@@ -220,6 +233,7 @@ static void on_unresolved(void *ctx, const struct http_response *response, const
     struct error failed = ERROR_NONE;
     struct json_t *list;
     const char *id = NULL;
+    unsigned found = 0;
 
     if (err != NULL || response->status_code / 100 != 2) {
         on_answer(m, response, err);
@@ -233,8 +247,10 @@ static void on_unresolved(void *ctx, const struct http_response *response, const
     for (size_t i = 0; i < json_item_count(list); i++) {
         const char *name = json_look_text(json_item(list, i), "name");
 
-        if (name != NULL && text_equal(name, m->message.incident))
+        if (name != NULL && text_equal(name, m->message.incident)) {
             id = json_look_text(json_item(list, i), "id");
+            found++;
+        }
     }
     if (list == NULL || m->cancelled)
         error_set(&failed, STATUS_FAILED, "%s", why_unread(m, response));
@@ -247,7 +263,7 @@ static void on_unresolved(void *ctx, const struct http_response *response, const
     else if (id == NULL && m->message.resolves)
         on_answer(m, response, NULL);
     else
-        write_incident(m, id);
+        write_incident(m, id, found > 1 && m->message.resolves ? on_twin_resolved : on_answer);
     json_free(list);
 }
 

@@ -167,6 +167,12 @@ class Notify(unittest.TestCase):
             done = self.do(there.secret("statuspage"), kind="statuspage", subject="Breach")[0]
         self.assertEqual((done, len(there.incidents)), (True, 1))
 
+    def test_an_incident_that_was_opened_twice_is_resolved_twice(self) -> None:
+        there = self.receivers()
+        there.incidents += [{"id": str(number), "name": name, "status": "identified"} for number, name in enumerate(("Breach", "Somebody else's", "Breach"))]
+        self.assertTrue(self.do(there.secret("statuspage"), kind="statuspage", subject="Breach", resolves=True)[0])
+        self.assertEqual([one["status"] for one in there.incidents], ["resolved", "identified", "resolved"])
+
     def test_an_incident_that_moves_to_a_page_that_was_read_is_resolved(self) -> None:
         there = self.receivers()
         there.incidents += [{"id": str(number), "name": f"Breach {number}", "status": "identified"} for number in range(26)]
