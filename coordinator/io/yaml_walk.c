@@ -79,8 +79,8 @@ static bool block_is_too_shallow(const char *file, const char *text)
     return indent <= owner;
 }
 
-/* libfyaml 0.7 reads two valid forms wrongly, and says nothing. An empty block takes the next keys for its text. A backslash before a line's continuation
- * becomes a space, and the last byte is lost. Returns the mistake, or NULL. */
+/* libfyaml 0.7 reads three valid forms wrongly, and says nothing. An empty block takes the next keys for its text. A backslash before a line's continuation
+ * becomes a space, and two escaped single quotes in a row become three; in both cases the last byte is lost. Returns the mistake, or NULL. */
 static const char *misread(const struct yaml *y, struct fy_node *node, const char *text)
 {
     struct fy_token *token = fy_node_get_scalar_token(node);
@@ -92,6 +92,8 @@ static const char *misread(const struct yaml *y, struct fy_node *node, const cha
     if ((style == FYNS_LITERAL || style == FYNS_FOLDED) && text[strspn(text, "\n")] != '\0' &&
         block_is_too_shallow(y->bytes, y->bytes + begin))
         return "the block before this line is empty; give it a text, indented deeper than its key";
+    if (style == FYNS_SINGLE_QUOTED && end > begin && memmem(y->bytes + begin, end - begin, "''''", 4) != NULL)
+        return "two single quotes in a row cannot be read between single quotes; put the text in double quotes";
     for (size_t at = begin; style == FYNS_DOUBLE_QUOTED && at < end; at++) {
         if ((y->bytes[at] == '\n' || y->bytes[at] == '\r') && run > 1 && run % 2 == 1)
             return "a line cannot be continued directly after a backslash; break it elsewhere";

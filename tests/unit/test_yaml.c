@@ -193,6 +193,10 @@ TEST(what_the_library_would_read_wrongly_is_refused)
     assert_says(mistakes_of(walk("name: x\nwords:\n  - |\n  - b\n")), "the block before this line is empty");
     assert_says(mistakes_of(walk("name: \"a\\\\\\\n  d 10\"\n")),
                 "1:7: key 'name': a line cannot be continued directly after");
+    assert_says(mistakes_of(walk("name: 'a = '''' or 12'\n")), "1:7: key 'name': two single quotes in a row");
+    expect("name: '''a'' '''\nwords: [ '''' ]\n", "");
+    assert_string_equal(out.name, "'a' '");
+    assert_string_equal(out.words[0], "'");
     expect("name: \"a\\\\\n  b\\\n  c\"\nwords:\n  - &x >-\n    d\nitems:\n  - name: |-\n     e\n", "");
     assert_string_equal(out.name, "a\\ bc");
     assert_string_equal(out.words[0], "d");
