@@ -102,6 +102,14 @@ static const char *misread(const struct yaml *y, struct fy_node *node, const cha
     return NULL;
 }
 
+static bool refuses_tag(struct yaml *y, const char *key, struct fy_node *node, struct place place)
+{
+    if (fy_node_get_tag_token(node) == NULL)
+        return false;
+    yaml_mistake(y, place, "key '%s': tags are not read; write the value alone", key);
+    return true;
+}
+
 /* The scalar's text when the node is one that we read: not null, no alias, no tag, no NUL inside. Else NULL, and the mistake is recorded. */
 static const char *scalar_text(struct yaml *y, const struct field *field, struct fy_node *node, struct place place)
 {
@@ -116,10 +124,8 @@ static const char *scalar_text(struct yaml *y, const struct field *field, struct
         wrong_type(y, field, node, place);
         return NULL;
     }
-    if (fy_node_get_tag_token(node) != NULL) {
-        yaml_mistake(y, place, "key '%s': tags are not read; write the value alone", field->key);
+    if (refuses_tag(y, field->key, node, place))
         return NULL;
-    }
     text = fy_node_get_scalar0(node);
     if (text == NULL || fy_node_get_scalar(node, &length) == NULL || strlen(text) != length) {
         yaml_mistake(y, place, "key '%s': the text holds a NUL character", field->key);
@@ -203,6 +209,8 @@ static void walk_list(struct yaml *y, const struct field *field, struct fy_node 
         wrong_type(y, field, node, place);
         return;
     }
+    if (refuses_tag(y, field->key, node, place))
+        return;
     while ((item = fy_node_sequence_iterate(node, &cursor)) != NULL) {
         struct place at = yaml_place(y, item, place);
         char *storage = out + field->offset + count * field->size;
@@ -315,11 +323,13 @@ static void unknown_key(struct yaml *y, const struct record *record, const char 
         yaml_mistake(y, place, "unknown key '%s'; expected one of %s", TEXT_SHORT(key, 40), list);
 }
 
-/* NULL for an alias and for a text with a NUL, too: libfyaml would not see that such a key stands twice. */
+/* NULL for a tag, an alias or a text with a NUL, too: libfyaml would not see that such a key stands twice. */
 static const char *key_text(struct fy_node *node)
 {
     const char *text =
-        node != NULL && fy_node_is_scalar(node) && !fy_node_is_alias(node) ? fy_node_get_scalar0(node) : NULL;
+        node != NULL && fy_node_is_scalar(node) && !fy_node_is_alias(node) && fy_node_get_tag_token(node) == NULL
+            ? fy_node_get_scalar0(node)
+            : NULL;
 
     return text != NULL && strlen(text) == fy_node_get_scalar_length(node) ? text : NULL;
 }
@@ -338,6 +348,8 @@ static void walk_mapping(struct yaml *y, const struct record *record, struct fy_
             wrong_type(y, &as_field, node, place);
         return;
     }
+    if (refuses_tag(y, where, node, place))
+        return;
     while ((pair = fy_node_mapping_iterate(node, &cursor)) != NULL) {
         struct fy_node *key_node = fy_node_pair_key(pair);
         struct place key_place = yaml_place(y, key_node, place);

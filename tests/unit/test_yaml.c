@@ -178,6 +178,9 @@ TEST(duplicates_aliases_tags_and_second_documents_are_refused)
            "f.yaml:2:8: error: key 'flag': aliases are not read; write the value out\n    flag: *a\n           ^\n");
     expect("name: !!str x\n", "f.yaml:1:13: error: key 'name': tags are not read; write the value alone\n    name: "
                               "!!str x\n                ^\n");
+    assert_says(mistakes_of(walk("name: x\nwords: !reference [ a ]\n")), "key 'words': tags are not read");
+    assert_says(mistakes_of(walk("name: x\none: !include { name: a }\n")), "key 'one': tags are not read");
+    assert_says(mistakes_of(walk("!x name: x\n")), "a key must be a word");
     expect("name: x\n*name : y\n", "f.yaml:2:2: error: a key must be a word\n    *name : y\n     ^\n");
     expect("name: x\n\"name\\0\": y\n", "f.yaml:2:1: error: a key must be a word\n    \"name\\0\": y\n    ^\n");
     expect("name: x\n---\nname: y\n",
