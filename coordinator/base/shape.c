@@ -121,6 +121,25 @@ bool shape_is_host(const char *text)
     return text[digits_and_dots] != '\0' && shape_is_domain(text); /* 127.0.0.256 is no name */
 }
 
+/* HOST or [IPV6], and perhaps a port, up to the path. libcurl would refuse anything else only when the URL is needed. */
+static bool is_authority(const char *text)
+{
+    size_t host = text[0] == '[' ? 1 + strspn(text + 1, LOWER UPPER DIGITS ":.%") : strcspn(text, ":/?#@[]{}<>\\\"");
+    const char *rest = text + host;
+    char *end;
+
+    if (host == 0 || (text[0] == '[' && (host == 1 || *rest++ != ']')))
+        return false;
+    if (*rest == ':') {
+        unsigned long port = strtoul(rest + 1, &end, 10);
+
+        if (rest[1] < '0' || rest[1] > '9' || port == 0 || port > UINT16_MAX)
+            return false;
+        rest = end;
+    }
+    return *rest == '\0' || strchr("/?#", *rest) != NULL;
+}
+
 bool shape_is_url(const char *text)
 {
     const char *host;
@@ -136,7 +155,7 @@ bool shape_is_url(const char *text)
     for (const char *p = host; *p != '\0'; p++)
         if ((unsigned char)*p <= 0x20 || (unsigned char)*p == 0x7f)
             return false;
-    return *host != '\0' && *host != '/' && *host != ':' && host[strcspn(host, "@/?#")] != '@';
+    return is_authority(host);
 }
 
 static bool is_variable(const char *text)

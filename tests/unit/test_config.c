@@ -296,6 +296,12 @@ TEST(names_paths_urls_and_secrets_have_a_shape)
     assert_false(shape_is_url("ftp://x/"));
     assert_true(shape_is_url("http://x/a@b") && !shape_is_url("https://user:secret@x/"));
     assert_false(shape_is_url("http:///x"));
+    assert_true(shape_is_url("http://[2001:db8::1]:65535") && shape_is_url("http://[::1]/") &&
+                shape_is_url("http://a_b?c:d"));
+    assert_false(shape_is_url("http://app:80800/") || shape_is_url("http://app:PORT/") ||
+                 shape_is_url("http://app:+80/"));
+    assert_false(shape_is_url("http://2001:db8::1:8080/") || shape_is_url("http://[::1") || shape_is_url("http://[]/"));
+    assert_false(shape_is_url("http://{{host}}/x") || shape_is_url("http://user:80@x/") || shape_is_url("http://:80"));
     assert_false(shape_is_url("http://a b/") || shape_is_url("http://${HOST}/") || shape_is_url("http://x/${PATH}"));
     assert_true(shape_is_secret("file:/etc/key"));
     assert_true(shape_is_secret("env:KEY"));
