@@ -21,8 +21,11 @@ struct action {
     bool needs_one_family;    /* the addresses must be all IPv4 or all IPv6: the action replaces one type of record */
     const char *default_step; /* a service without `takeover` gets a step of this name, without keys; NULL: none */
     bool needs_person;        /* the step must have `approve: true` */
-    bool needs_primary;       /* it works only at the primary's site, so the step cannot have `at: others` */
-    const char *target;       /* the key that says what the action acts on, which a drill must not share; NULL: none */
+    bool needs_primary; /* it works only at the primary's site, so the step cannot stand where it runs at another */
+    const char *target; /* the key that says what the action acts on, which a drill must not share; NULL: none */
+    /* Can a step with these keys work where it stands in its service? The reason follows "step 'NAME' ". NULL: it always can. */
+    enum status (*sound_in_service)(const void *with, const struct service_config *service,
+                                    const struct takeover_step *step, struct error *err);
     /* May a step with that `target` (NULL: left out) stand in drill-isolated, or in its teardown? The reason follows "step 'NAME' ". NULL: it may. */
     enum status (*sound_in_drill)(const char *target, const char *service, bool teardown, struct error *err);
 
@@ -33,8 +36,6 @@ struct action {
     /* An attempt ends after this time and reports what it was waiting for; then another one begins. Not if its failures are counted.
      * With points_dns it grows by step_growing_ms(). 0: only the step's own deadline applies. */
     uint32_t patience_ms;
-    /* No attempt succeeds sooner, so the step's `within` must be longer. NULL: an attempt may succeed at once. */
-    uint32_t (*lasts_ms)(const void *with);
     /* Could this host run the action for its site `here`? If not, `lack` names the program or secret that the host's file does not list. Changes nothing.
      * Called when the configuration is applied, so that a failover is not the first to find out. NULL: always ready. */
     bool (*ready)(const void *with, const struct site_config *here, const struct allowed *allowed,

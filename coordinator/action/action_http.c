@@ -64,6 +64,18 @@ static enum status sound(const void *at, struct error *err)
         return error_set(err, STATUS_INVALID, "method %s needs the key 'url'", methods[keys->method]);
     if (keys->method == METHOD_HEAD && keys->contains[0] != '\0')
         return error_set(err, STATUS_INVALID, "the answer to HEAD has no text for 'contains': write method: GET");
+    if (keys->method == METHOD_HEAD && keys->body[0] != '\0')
+        return error_set(err, STATUS_INVALID, "HEAD sends no 'body': leave one of them out");
+    return STATUS_OK;
+}
+
+static enum status sound_in_service(const void *with, const struct service_config *service,
+                                    const struct takeover_step *step, struct error *err)
+{
+    (void)step;
+    for (unsigned i = 0; ((const struct http_keys *)with)->at_site && i < service->site_count; i++)
+        if (service->sites[i].publish_address[0] == '\0')
+            return error_set(err, STATUS_INVALID, "has `at_site`, so every site needs the key 'address'");
     return STATUS_OK;
 }
 
@@ -205,6 +217,7 @@ const struct action action_http = {
     .help = "Asks a page until it answers as expected; or tells somebody of the move.",
     .default_step = "health",
     .reads_site = true,
+    .sound_in_service = sound_in_service,
     .by_hand = by_hand,
     .begin = begin,
 };

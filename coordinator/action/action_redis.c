@@ -317,6 +317,17 @@ static void check(struct attempt *a)
     ask(a);
 }
 
+static enum status sound_in_service(const void *with, const struct service_config *service,
+                                    const struct takeover_step *step, struct error *err)
+{
+    bool in_takeover = step >= service->takeover && step < service->takeover + TAKEOVER_MAX;
+
+    if (((const struct redis_keys *)with)->command == REDIS_FOLLOW && in_takeover && !step->early &&
+        step->at == AT_TARGET)
+        return error_set(err, STATUS_INVALID, "would make the new site's Redis follow itself: add `at: others`");
+    return STATUS_OK;
+}
+
 const struct action action_redis = {
     .with = &record,
     .with_bytes = sizeof(struct redis_keys),
@@ -327,5 +338,6 @@ const struct action action_redis = {
     .check = check,
     .by_hand = by_hand,
     .target = "login",
+    .sound_in_service = sound_in_service,
     .begin = begin,
 };

@@ -18,6 +18,15 @@ static uint32_t lasts_ms(const void *with)
     return ((const struct wait_keys *)with)->for_ms;
 }
 
+static enum status sound_in_service(const void *with, const struct service_config *service,
+                                    const struct takeover_step *step, struct error *err)
+{
+    (void)service;
+    if (lasts_ms(with) >= step->within_ms)
+        return error_set(err, STATUS_INVALID, "waits for as long as its `within` allows, or longer: raise `within`");
+    return STATUS_OK;
+}
+
 static void on_over(struct attempt *a)
 {
     char span[TEXT_SPAN_MAX_BYTES];
@@ -37,6 +46,6 @@ const struct action action_wait = {
     .with = &record,
     .with_bytes = sizeof(struct wait_keys),
     .help = "Lets time pass. `coordctl skip ID STEP` ends the wait early.",
-    .lasts_ms = lasts_ms,
+    .sound_in_service = sound_in_service,
     .begin = begin,
 };

@@ -94,10 +94,6 @@ bool action_ready(const struct site_config *here, const struct takeover_step *st
         text_set(lack->what, sizeof lack->what, "step %s cannot be read here: %s", step->name, err.text);
         text_set(lack->fix, sizeof lack->fix,
                  "coordctl apply -f FILE with a corrected one; or install the newest coordd here");
-    } else if (action->lasts_ms != NULL && action->lasts_ms(with) >= step->within_ms) {
-        text_set(lack->what, sizeof lack->what, "step %s takes longer than its `within` allows", step->name);
-        text_set(lack->fix, sizeof lack->fix, "raise `within` of that step, then coordctl apply -f FILE");
-        ready = false;
     }
     free(with);
     return ready;

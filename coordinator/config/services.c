@@ -10,6 +10,7 @@
 #include "core/stand_down.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static const struct field file_fields[] = {
@@ -66,13 +67,18 @@ static bool stands_above(const struct takeover_step *steps, uint8_t count, const
     return false;
 }
 
+static bool stands_in(const struct service_config *c, const char *runbook, const struct takeover_step *step)
+{
+    const struct runbook *book = service_config_runbook(c, runbook);
+
+    return book != NULL && step >= book->steps && step < book->steps + TAKEOVER_MAX;
+}
+
 /* Only the takeover may point DNS at a site, and an isolated drill, which uses a name of its own. */
 static bool may_point_dns(const struct service_config *c, const struct takeover_step *step)
 {
-    const struct runbook *drill = service_config_runbook(c, drill_part_word(PART_ISOLATED));
-
     return (step >= c->takeover && step < c->takeover + TAKEOVER_MAX) ||
-           (drill != NULL && step >= drill->steps && step < drill->steps + TAKEOVER_MAX);
+           stands_in(c, drill_part_word(PART_ISOLATED), step);
 }
 
 /* Two sites of three may well stand behind one load balancer. If all do, DNS has nothing to move, and a line was copied. */
@@ -91,6 +97,23 @@ static void check_family(const struct reading *r, const struct service_config *c
             yaml_error(r->y, c->sites[i].publish_address,
                        "step '%s' would leave the old site's record in place: make the addresses all IPv4 or all IPv6",
                        step->name);
+}
+
+/* A step that can never work where it stands would show that only when it is needed. */
+static void check_place(const struct reading *r, const struct service_config *c, const struct takeover_step *step)
+{
+    const struct action *action = action_named(step->action);
+    void *with = action->sound_in_service != NULL ? action_keys(action, step, NULL) : NULL;
+    struct error err = ERROR_NONE;
+
+    if (action->needs_primary && (step->early || stands_in(c, c->on_leave, step) || stands_in(c, c->on_abort, step)))
+        yaml_error(
+            r->y, step->action,
+            "step '%s' works only at the primary, and early steps, `on_leave` and `on_abort` run at another site",
+            step->name);
+    if (with != NULL && action->sound_in_service(with, c, step, &err) != STATUS_OK)
+        yaml_error(r->y, step->action, "step '%s' %s", step->name, err.text);
+    free(with);
 }
 
 /* Checks what an action needs beside its own keys, and notes what the core must know of it. An action that points DNS at a site may run only once
@@ -158,17 +181,12 @@ static void check_early(const struct reading *r, const struct service_config *c,
 }
 
 /* coord repeats these steps by itself, in a new operation that knows nothing of the previous one, so `once` cannot be kept. */
-static void check_once(const struct reading *r, const struct service_config *c, const struct takeover_step *steps,
-                       uint8_t at)
+static void check_once(const struct reading *r, const struct service_config *c, const struct takeover_step *step)
 {
-    const struct runbook *undo = service_config_runbook(c, c->on_abort);
-    const struct runbook *teardown = service_config_runbook(c, drill_part_word(PART_TEARDOWN));
-
-    if (steps[at].once &&
-        (steps[at].early || (undo != NULL && steps == undo->steps) || (teardown != NULL && steps == teardown->steps)))
-        yaml_error(r->y, steps[at].name,
-                   "step '%s': early steps, `on_abort` and a teardown may be repeated: leave `once` out",
-                   steps[at].name);
+    if (step->once &&
+        (step->early || stands_in(c, c->on_abort, step) || stands_in(c, drill_part_word(PART_TEARDOWN), step)))
+        yaml_error(r->y, step->name,
+                   "step '%s': early steps, `on_abort` and a teardown may be repeated: leave `once` out", step->name);
 }
 
 /* Why a step of this list cannot have `at: others`; NULL: it can. */
@@ -216,7 +234,7 @@ static void check_steps(const struct reading *r, const struct service_config *c,
         if (is_step_of_the_plan(step->name) || stands_above(steps, i, step->name))
             yaml_error(r->y, step->name, "another step is called '%s' already", step->name);
         check_early(r, c, steps, i);
-        check_once(r, c, steps, i);
+        check_once(r, c, step);
         for (uint8_t k = 0; k < step->after_count; k++)
             if (!stands_above(steps, i, step->after[k]))
                 yaml_error(r->y, step->after[k],
@@ -224,6 +242,7 @@ static void check_steps(const struct reading *r, const struct service_config *c,
                                                                       : "no step '%s' stands above '%s'",
                            step->after[k], step->name);
         check_needs(r, c, step);
+        check_place(r, c, step);
     }
 }
 

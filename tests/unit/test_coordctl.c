@@ -514,7 +514,10 @@ TEST(files_are_compared_with_each_other)
                 "a1.yaml:1:1: error: service app: this host lists no program start-app; add - { name: start-app, ");
     write_text(host, "%sprograms:\n  - { name: start-app, run: [ \"/bin/true\" ] }\n", node);
     assert_int_equal(run("config", "check", services, host), 0);
-    write_text(services, "%s      - { step: follow, action: redis, with: { login: redis, command: follow } }\n", yaml);
+    write_text(services,
+               "%s      - { step: follow, action: redis, with: { login: redis, command: follow }, at: others, "
+               "on_failure: ask }\n",
+               yaml);
     write_text(host, "%ssecrets:\n  - { name: redis, from: \"env:REDIS\" }\n", node);
     assert_int_equal(run("config", "check", services, host), 1);
     assert_says(err, "this host lists no secret redis-site-b");

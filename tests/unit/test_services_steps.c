@@ -159,6 +159,33 @@ TEST(a_statement_runs_only_at_the_primary)
                     "14:15: step 'a' cannot run at the other sites: its action works only at the primary\n");
 }
 
+static void expect_of_step(const char *before, const char *step, const char *after, const char *mistake)
+{
+    char text[900];
+
+    text_set(text, sizeof text,
+             "services: [ { name: app, primary: site-a, %s [ { step: a, %s } ] %s,\n"
+             "  sites: [ { site: site-a, address: 10.0.0.1, postgres: { host: 10.0.0.1 } }, { site: site-b, postgres: "
+             "{ host: 10.0.0.2 } } ] } ]\n",
+             before, step, after);
+    assert_says(read_services(services, text, NULL), mistake);
+}
+
+TEST(a_step_that_can_never_work_where_it_stands_is_refused)
+{
+    const char *sql = "action: sql, with: { login: l, statement: x }",
+               *elsewhere = "step 'a' works only at the primary";
+
+    expect_of_step("takeover:", "early: true, action: sql, with: { login: l, statement: x }", "", elsewhere);
+    expect_of_step("on_leave: r, runbooks: [ { runbook: r, steps:", sql, "} ]", elsewhere);
+    expect_of_step("on_abort: r, runbooks: [ { runbook: r, steps:", sql, "} ]", elsewhere);
+    expect_of_step("takeover:", "action: redis, with: { login: l, command: follow }", "", "follow itself");
+    expect_of_step("takeover:", "action: wait, with: { for: 5m }", "", "raise `within`");
+    expect_of_step("takeover:", "action: http, with: { at_site: true }", "", "every site needs the key 'address'");
+    expect_of_step("takeover:", "action: http, with: { url: 'http://a/', method: HEAD, body: x }", "",
+                   "HEAD sends no 'body'");
+}
+
 TEST(a_step_at_the_other_sites_counts_once_for_each)
 {
     char file[2000] = "services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", "") SITE("site-b", "10.0.0.2", "")
