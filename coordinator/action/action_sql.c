@@ -119,11 +119,21 @@ static void begin(struct attempt *a)
     explicit_bzero(login, sizeof login);
 }
 
+/* The text is shown on one line, where a comment would swallow the statement's later lines, and with them its WHERE. */
 static void by_hand(const void *with, const char *site, char *out, size_t capacity_bytes)
 {
     const struct sql_keys *keys = with;
+    const char *comment = strstr(keys->statement, "--");
 
-    text_set(out, capacity_bytes, "in psql at %s, with the login %s: %s", site, keys->login, keys->statement);
+    text_set(out, capacity_bytes, "in psql at %s, with the login %s", site, keys->login);
+    if (strstr(keys->statement, "'coord.") != NULL)
+        text_add(out, capacity_bytes, ", after a SET of each coord.* that it reads");
+    if (keys->expect[0] != '\0')
+        text_add(out, capacity_bytes, ", expecting %s", keys->expect);
+    if (comment != NULL && comment[strcspn(comment, "\r\n")] != '\0')
+        text_add(out, capacity_bytes, ": the step's statement, with its line ends (coordctl config prints it)");
+    else
+        text_add(out, capacity_bytes, ": %s", keys->statement);
 }
 
 const struct action action_sql = {

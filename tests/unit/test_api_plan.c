@@ -121,6 +121,26 @@ TEST_ON(a_long_command_for_a_person_is_whole, struct core *k)
     json_free(plan);
 }
 
+static void expect_sql_by_hand(struct core *k, const char *keys, const char *expected)
+{
+    struct takeover_step *step = &core_app(k)->config.takeover[1];
+    struct json_t *plan;
+
+    text_set(step->action, NAME_MAX_BYTES, "sql");
+    text_set(step->with, WITH_MAX_BYTES, "{\"login\": \"db\", %s}", keys);
+    plan = plan_at(k, NODE_C);
+    assert_says(json_look_text(step_named(plan, "app"), "by_hand"), expected);
+    json_free(plan);
+}
+
+TEST_ON(a_statement_is_offered_for_pasting_only_if_it_means_the_same_on_one_line, struct core *k)
+{
+    expect_sql_by_hand(k, "\"statement\": \"DELETE FROM t -- old\\nWHERE a\"",
+                       "db: the step's statement, with its line ends");
+    expect_sql_by_hand(k, "\"statement\": \"SELECT 1 -- one\", \"expect\": \"1\"", "db, expecting 1: SELECT 1 -- one");
+    expect_sql_by_hand(k, "\"statement\": \"SELECT current_setting('coord.site')\"", "after a SET of each coord.*");
+}
+
 TEST_ON(a_person_learns_how_to_do_it_by_hand, struct core *k)
 {
     struct service_config *config = &core_app(k)->config;
