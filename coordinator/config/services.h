@@ -35,7 +35,7 @@ site_id services_offline_site(void *ctx, const char *name);
 const char *services_offline_name(void *ctx, site_id site);
 struct site_names services_offline_names(struct services_offline *o); /* borrows `o` */
 
-/* The file that would be read as exactly this configuration, every number written out. Gives: free() it. */
+/* The file that would be read as exactly this configuration. Gives: free() it. */
 char *services_print(const struct services_config *config, const struct services_context *context);
 
 /* Calls `emit` for each value that differs between two configurations of one service, with its path ("services/app/sites/site-b/postgres/host").

@@ -284,7 +284,7 @@ static const struct field service_fields[] = {
     FIELD_LIST(service_config, takeover, takeover_count, "takeover", RECORDS, .record = &takeover_record, .min = -1,
                .example = "",
                .help = "The steps that follow the first write at the new site: how clients find the site, how the "
-                       "application starts. Left out or empty: the site's health page is asked until it answers 2xx."),
+                       "application starts. Left out, or []: the site's health page is asked until it answers 2xx."),
     FIELD_LIST(service_config, runbooks, runbook_count, "runbooks", RECORDS, .record = &runbook_record, .min = -1,
                .help = "Your own plans for tasks other than a move, such as restoring a backup or locking intruders "
                        "out. `coordctl run` begins one. All runbooks together may have at most 40 steps."),
