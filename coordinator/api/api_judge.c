@@ -15,6 +15,9 @@
 /* Gates that a failover would pass by itself when the time comes: they say nothing about readiness. */
 #define GATES_OF_THE_MOMENT ((uint32_t)GATES_THAT_DELAY | 1u << GATE_OPERATION)
 #define GATES_OF_A_STANDBY ((1u << GATE_TARGET) | (1u << GATE_STANDBY) | (1u << GATE_ABLE))
+#define NO_LEADER_WAY_OUT                                                                                              \
+    "this node knows no leader, so that may be old: run coordctl status at another node, or start coordinators until " \
+    "a majority runs"
 
 void api_say(struct api_judgement *out, enum api_health health, const char *format, ...)
 {
@@ -392,6 +395,28 @@ static bool lost_after_move(const struct service *svc)
            (verdict_counts_down(&svc->views[svc->primary]) || !lease_live(&svc->lease));
 }
 
+/* A step that follows the first write may stay open for hours. */
+static bool judge_worse_than_a_step(const struct state *s, const struct service *svc,
+                                    const struct api_promises *promises, struct api_judgement *out)
+{
+    if (!operation_only_follows(&svc->operation) ||
+        !(api_judge_rival(s, svc, out) || api_judge_refusal(s, svc, promises, out)))
+        return false;
+    api_qualify_promote(s, svc, out);
+    return true;
+}
+
+static void judge_move(const struct state *s, const struct service *svc, const struct api_promises *promises,
+                       struct api_judgement *out)
+{
+    if (!judge_worse_than_a_step(s, svc, promises, out))
+        api_judge_operation(s, &svc->operation, out);
+    if (svc->operation.state == OPERATION_PREPARING)
+        judge_logins(s, svc, out);
+    if (promises->leaderless)
+        api_way_out(out, NO_LEADER_WAY_OUT);
+}
+
 static void judge_service(const struct state *s, service_id service, const struct api_promises *promises,
                           int64_t now_ms, struct api_judgement *out)
 {
@@ -406,12 +431,7 @@ static void judge_service(const struct state *s, service_id service, const struc
     }
     if (operation_active(&svc->operation) && svc->operation.state != OPERATION_WORKING &&
         !operation_only_checkpoints(&svc->operation) && !lost_after_move(svc) && !api_move_is_doubted(s, svc)) {
-        api_judge_operation(s, &svc->operation, out);
-        if (svc->operation.state == OPERATION_PREPARING)
-            judge_logins(s, svc, out);
-        if (promises->leaderless)
-            api_way_out(out, "this node knows no leader, so that may be old: run coordctl status at another node, or "
-                             "start coordinators until a majority runs");
+        judge_move(s, svc, promises, out);
         return;
     }
     if (svc->primary == SITE_NONE) {

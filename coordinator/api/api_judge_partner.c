@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "core/partner.h"
+#include "core/rival.h"
 #include "core/standby.h"
 #include "core/verdict.h"
 
@@ -81,6 +82,7 @@ void api_judge_partner(const struct state *s, const struct service *svc, const s
     const char *primary = state_site_name(s, svc->primary);
 
     if (!lease_live(&svc->lease) || verdict_accuses_primary(svc) ||
+        rival_open_besides(s, svc, svc->primary) != SITE_NONE ||
         (out->health == API_CRITICAL && !operation_only_follows(&svc->operation)))
         return; /* there is worse news */
     if (partner_blocks(svc) && !svc->lease.enforcement.enforcing) {

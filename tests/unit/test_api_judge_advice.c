@@ -1,0 +1,40 @@
+/* The way out that status gives must be one that the log accepts, must name its price, and must not hide worse news. */
+#include "core_fixture.h"
+
+#include "api/api_internal.h"
+
+AROUND_EACH_TEST(core_setup, core_teardown);
+
+static const struct api_judgement *judge_with(struct core *k, struct api_promises seen)
+{
+    static struct api_judgement out;
+
+    api_judge(&k->state, APP, &seen, k->now_ms, &out);
+    return &out;
+}
+
+static const struct api_judgement *judge(struct core *k)
+{
+    return judge_with(k, (struct api_promises){ .serving = SERVING_BY_LOG });
+}
+
+TEST_ON(an_open_step_does_not_hide_a_second_primary, struct core *k)
+{
+    core_ready_to_follow(k);
+    assert_accepted(core_renew(k, true) && core_heard(k, NODE_A, true), k);
+    assert_says(judge(k)->summary, "site-b takes writes; failover");
+    core_app(k)->views[A].opinions[state_member_slot(&k->state, NODE_A)] =
+        (struct opinion){ .word = OPINION_UP, .role = ROLE_PRIMARY, .obstacle = OBSTACLE_OPEN };
+    assert_accepted(core_pass_in_log(k, 1), k);
+    assert_says(judge(k)->summary, "site-a takes writes without a lease");
+    core_app(k)->config.replication = REPLICATION_SYNC; /* nor does the wait for a partner */
+    assert_says(judge(k)->summary, "site-a takes writes without a lease");
+}
+
+TEST_ON(an_open_step_does_not_hide_that_the_new_primary_refuses_writes, struct core *k)
+{
+    core_ready_to_follow(k);
+    assert_accepted(core_renew(k, true), k);
+    assert_says(judge_with(k, (struct api_promises){ .serving = SERVING_BY_LOG, .refused_ms = 60000 })->summary,
+                "PostgreSQL of site-b refuses all writes");
+}
