@@ -451,6 +451,10 @@ static void judge_service(const struct state *s, service_id service, const struc
     if (!api_judge_server(s, svc, out))
         judge_primary(s, &promises->links, service, now_ms, out);
     api_qualify_promote(s, svc, out);
+    if (out->health == API_CRITICAL && promises->leaderless) {
+        text_add(out->summary, sizeof out->summary, "; but without a leader nothing is decided");
+        api_way_out(out, NO_LEADER_WAY_OUT);
+    }
     if (out->health != API_CRITICAL)
         judge_logins(s, svc, out);
     if (out->health == API_OK)

@@ -85,6 +85,8 @@ void api_judge_partner(const struct state *s, const struct service *svc, const s
         rival_open_besides(s, svc, svc->primary) != SITE_NONE ||
         (out->health == API_CRITICAL && !operation_only_follows(&svc->operation)))
         return; /* there is worse news */
+    if (promises->leaderless && promises->serving == SERVING_NOT_KNOWN)
+        return; /* the standby may have come back since this node last heard of it */
     if (partner_blocks(svc) && !svc->lease.enforcement.enforcing) {
         api_say(out, API_CRITICAL,
                 "primary %s does not enforce its lease, and may acknowledge writes without a standby although "

@@ -38,3 +38,22 @@ TEST_ON(an_open_step_does_not_hide_that_the_new_primary_refuses_writes, struct c
     assert_says(judge_with(k, (struct api_promises){ .serving = SERVING_BY_LOG, .refused_ms = 60000 })->summary,
                 "PostgreSQL of site-b refuses all writes");
 }
+
+TEST_ON(a_node_without_a_leader_advises_nothing_that_needs_one, struct core *k)
+{
+    const struct api_promises seen = { .serving = SERVING_NOT, .leaderless = true };
+
+    core_lose_a(k);
+    assert_says(judge(k)->way_out, "coordctl promote site-b");
+    assert_says(judge_with(k, seen)->summary, "without a leader nothing is decided");
+    assert_says(judge_with(k, seen)->way_out, "start coordinators until a majority runs");
+    assert_null(strstr(judge_with(k, seen)->way_out, "promote"));
+}
+
+TEST_ON(a_node_that_is_cut_off_does_not_advise_to_give_sync_up, struct core *k)
+{
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    assert_says(judge(k)->way_out, "sync_degradable");
+    assert_says(judge_with(k, (struct api_promises){ .serving = SERVING_NOT_KNOWN, .leaderless = true })->summary,
+                "when this node last knew a leader");
+}
