@@ -155,8 +155,9 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     else if (resume_is_enough(s, service, now_ms))
         text_add(out->way_out, sizeof out->way_out, "%scoordctl resume %s: then the failover may start%s",
                  svc->paused ? "unless somebody works on that server, " : "", svc->config.name, then);
-    else if (may_lose_writes && !silence)
-        api_way_out(out, "start PostgreSQL and coordd at %s; or, %s: coordctl promote %s -s %s", primary,
+    else if (may_lose_writes)
+        api_way_out(out, "%s%s; or, %s: coordctl promote %s -s %s",
+                    silence ? repair : "start PostgreSQL and coordd at ", primary,
                     partner_holds_all(s, svc) && svc->partner.site == target ? "with no acknowledged write lost"
                                                                              : "to accept a loss",
                     to, svc->config.name);

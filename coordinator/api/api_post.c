@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "core/gates.h"
+#include "core/partner.h"
 #include "core/rival.h"
 #include "core/switchover.h"
 #include "core/verdict.h"
@@ -31,6 +32,7 @@ struct sentence api_price_of_force(const struct state *s, const struct command_o
     const char *primary = state_site_name(s, svc->primary);
     site_id rival = rival_besides(svc, start->to);
     bool gap = ((no >> GATE_GAP) & 1u) != 0;
+    bool behind = ((no >> GATE_READY) & 1u) != 0 && !(partner_holds_all(s, svc) && svc->partner.site == start->to);
     struct sentence out = { "" };
 
     if (rival != SITE_NONE)
@@ -48,7 +50,7 @@ struct sentence api_price_of_force(const struct state *s, const struct command_o
     else if (gap && svc->primary != SITE_NONE && service_may_write_unleased(svc))
         text_add(out.text, sizeof out.text,
                  "to accept a loss of writes, also of all that %s took without a lease: ", primary);
-    else if (rival == SITE_NONE && (gap || start->kind == OPERATION_SWITCHOVER))
+    else if (rival == SITE_NONE && (gap || behind || start->kind == OPERATION_SWITCHOVER))
         text_set(out.text, sizeof out.text, "mend that; or, to accept a loss of writes: ");
     return out;
 }

@@ -57,3 +57,13 @@ TEST_ON(a_node_that_is_cut_off_does_not_advise_to_give_sync_up, struct core *k)
     assert_says(judge_with(k, (struct api_promises){ .serving = SERVING_NOT_KNOWN, .leaderless = true })->summary,
                 "when this node last knew a leader");
 }
+
+TEST_ON(a_standby_that_is_behind_is_offered_only_with_its_price, struct core *k)
+{
+    const struct command_operation_start start = { .service = APP, .kind = OPERATION_PROMOTE, .from = A, .to = B };
+
+    assert_accepted(core_ready(k, B, false) && core_heard(k, NODE_A, false) && core_expire(k), k);
+    assert_says(judge(k)->summary, "the coordinator of primary site-a is silent");
+    assert_says(judge(k)->way_out, "or open its port, at site-a; or, to accept a loss: coordctl promote site-b");
+    assert_says(api_price_of_force(&k->state, &start, 1u << GATE_READY).text, "to accept a loss");
+}
