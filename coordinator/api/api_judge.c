@@ -109,6 +109,17 @@ static void offer_other_standby(const struct state *s, service_id service, struc
         }
 }
 
+/* Only the severs show which of several asynchronous standbys is ahead. A promotion by hand keeps its target, and stops if that is not the one. */
+static bool has_a_choice(const struct state *s, service_id service)
+{
+    const struct service *svc = &s->services[service];
+    unsigned ready = 0;
+
+    for (unsigned i = 0; i < svc->config.site_count; i++)
+        ready += api_standby_ready(s, service, svc->config.sites[i].site) ? 1 : 0;
+    return ready > 1 && !partner_required(svc);
+}
+
 /* The primary is down, failed, gray or closed for good: when the service moves, or why it does not. */
 static void judge_lost(const struct state *s, service_id service, site_id target, int64_t now_ms, const char *why,
                        struct api_judgement *out)
@@ -141,7 +152,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         if (switchover_keeps_writes(svc, now_ms)) /* a promotion would be refused */
             text_add(out->way_out, sizeof out->way_out, "wait: it is starting again after an aborted switchover");
         else
-            text_add(out->way_out, sizeof out->way_out, "wait; to fail over now: coordctl promote %s -s %s", to,
+            text_add(out->way_out, sizeof out->way_out, "wait%s; to fail over now: coordctl promote %s -s %s",
+                     has_a_choice(s, service) ? " (a failover takes the standby that holds most)" : "", to,
                      svc->config.name);
         text_add(out->way_out, sizeof out->way_out, "; to prevent the failover: coordctl pause %s%s", svc->config.name,
                  needs_sync ? " (after that, only a promotion by hand moves it)" : "");
@@ -204,8 +216,10 @@ static void judge_primary(const struct state *s, const struct links *links, serv
     } else if (verdict_undisputed(s, svc)) {
         api_say(out, API_CRITICAL,
                 "primary %s fails, says its own node; too few coordinators are in contact for a failover", primary);
-        api_way_out(out, "start the silent coordinators; or coordctl promote %s -s %s",
-                    target != SITE_NONE ? state_site_name(s, target) : "SITE", svc->config.name);
+        api_way_out(out, "start the silent coordinators");
+        if (target != SITE_NONE && (standing_gates(s, service, target, now_ms) & GATES_OF_A_STANDBY) == 0)
+            text_add(out->way_out, sizeof out->way_out, "; or coordctl promote %s -s %s", state_site_name(s, target),
+                     svc->config.name);
     } else if (service_enforced(svc) && !svc->lease.enforcement.enforcing) {
         api_say(out, API_WARNING,
                 "primary %s; if it is lost, the failover needs a person: its PostgreSQL does not enforce the lease",
@@ -372,7 +386,10 @@ static bool judge_silence(const struct state *s, service_id service, const struc
     if (no_failover(s, &promises->links, service, target, now_ms, why, sizeof why))
         text_add(out->summary, sizeof out->summary, "no automatic failover is possible: %s", why);
     else
-        text_add(out->summary, sizeof out->summary, "unless it recovers, %s takes over", state_site_name(s, target));
+        text_add(out->summary, sizeof out->summary,
+                 svc->config.mode == MODE_PROPOSE ? "unless it recovers, a failover to %s is proposed"
+                                                  : "unless it recovers, %s takes over",
+                 state_site_name(s, target));
     return true;
 }
 

@@ -152,10 +152,20 @@ static bool is_severing(const struct state *s, const struct operation *op)
     return false;
 }
 
+/* vm_pause is mended in the services file, which cannot change now. A pause has ended the partner's term, and only the lost primary could begin a new one. */
+static bool may_be_mended(const struct service *svc, uint32_t no)
+{
+    bool lacks_partner = svc->config.replication == REPLICATION_SYNC && !svc->partner.in_sync;
+
+    return ((no >> GATE_VM_PAUSE) & 1u) == 0 && !lacks_partner;
+}
+
 /* The target may have been lost since the proposal. A promotion by hand then names the gates that a person can force. */
 static void wait_for_approval(const struct state *s, const struct operation *op, struct plan_wait *out)
 {
+    const struct service *svc = &s->services[op->service];
     uint32_t no = gates_check_approval(s, op);
+    site_id best = gates_best_target(s, op->service, s->now_ms);
 
     out->what = phrase_of(PHRASE_WAIT_APPROVAL, "%s", gates_reason(s, op->service, op->to, no, s->now_ms).facts);
     if (no == 0) {
@@ -163,10 +173,13 @@ static void wait_for_approval(const struct state *s, const struct operation *op,
                  op->id);
         return;
     }
-    if (((no >> GATE_VM_PAUSE) & 1u) == 0) /* that is mended in the services file, which cannot change now */
+    if (may_be_mended(svc, no))
         text_set(out->way_out, sizeof out->way_out, "mend that, then coordctl approve %" PRIu64 "; or ", op->id);
-    text_add(out->way_out, sizeof out->way_out, "coordctl abort %" PRIu64 ", then coordctl promote %s -s %s", op->id,
-             state_site_name(s, gates_best_target(s, op->service, s->now_ms)), s->services[op->service].config.name);
+    text_add(out->way_out, sizeof out->way_out, "coordctl abort %" PRIu64, op->id);
+    /* The proposal itself is a gate that nobody can force. If there is another, the abort would only delay the next proposal. */
+    if ((gates_check(s, op->service, best, OPERATION_PROMOTE, UINT32_MAX, s->now_ms) & ~(1u << GATE_OPERATION)) == 0)
+        text_add(out->way_out, sizeof out->way_out, ", then coordctl promote %s -s %s", state_site_name(s, best),
+                 svc->config.name);
 }
 
 /* If the old primary's site returns, its node fences it, and the promotion goes on without the writes that were given up for a lost site. Writes without a
@@ -238,6 +251,9 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
         out->what = phrase_of(PHRASE_WAIT_STANDBY, "%s", why.facts);
         text_set(out->way_out, sizeof out->way_out, "%s", is_severing(s, op) ? WAIT_FOR_REPLAY : "");
         way_out(s, op, STEP_SEVER, "", out);
+        if (phrase_is(&why, PHRASE_AHEAD))
+            text_add(out->way_out, sizeof out->way_out, ", then coordctl promote SITE -s %s for the site that is ahead",
+                     svc->config.name);
         return;
     }
     for (unsigned i = 0; i < op->run_count;

@@ -67,3 +67,50 @@ TEST_ON(a_standby_that_is_behind_is_offered_only_with_its_price, struct core *k)
     assert_says(judge(k)->way_out, "or open its port, at site-a; or, to accept a loss: coordctl promote site-b");
     assert_says(api_price_of_force(&k->state, &start, 1u << GATE_READY).text, "to accept a loss");
 }
+
+TEST_ON(no_promotion_is_offered_at_a_site_whose_coordinator_is_silent, struct core *k)
+{
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_GRAY, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
+    assert_accepted(core_opinion(k, NODE_C, A, OPINION_GRAY, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
+    assert_string_equal(judge(k)->way_out, "start the silent coordinators");
+}
+
+TEST_ON(in_mode_propose_nobody_is_said_to_take_over, struct core *k)
+{
+    core_app(k)->config.mode = MODE_PROPOSE;
+    assert_says(judge_with(k, (struct api_promises){ .serving = SERVING_BY_LOG, .unrenewed_ms = 4200 })->summary,
+                "a failover to site-b is proposed");
+}
+
+TEST_ON(a_proposal_is_not_to_be_given_up_for_a_promotion_that_would_be_refused, struct core *k)
+{
+    core_app(k)->config.mode = MODE_PROPOSE;
+    core_begin_failover(k);
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_says(judge(k)->way_out, "mend that, then coordctl approve");
+    assert_null(strstr(judge(k)->way_out, "promote"));
+}
+
+TEST_ON(a_paused_sync_proposal_cannot_be_mended, struct core *k)
+{
+    core_app(k)->config.mode = MODE_PROPOSE;
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    core_begin_failover(k);
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_says(judge(k)->way_out, ", then coordctl promote site-b");
+    assert_null(strstr(judge(k)->way_out, "approve"));
+}
+
+TEST_ON(of_two_standbys_the_one_that_is_offered_may_be_behind, struct core *k)
+{
+    core_add_c(k);
+    core_lose_a(k);
+    assert_says(judge(k)->way_out, "wait (a failover takes the standby that holds most)");
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, 100), k);
+    assert_accepted(core_assign(k, STEP_SEVER, C) && core_severed(k, C, 1, 200), k);
+    assert_says(judge(k)->summary, "site-c is ahead of site-b");
+    assert_says(judge(k)->way_out, ", then coordctl promote SITE -s app for the site that is ahead");
+}
