@@ -234,19 +234,44 @@ static int run(const struct node_config *config, const char *path)
     return daemon_run(config, path, supervise);
 }
 
+/* 0: it is no number above 0. */
+static uint64_t positive(const char *text)
+{
+    return strlen(text) < 20 && text[strspn(text, "0123456789")] == '\0' ? strtoull(text, NULL, 10) : 0;
+}
+
+/* An option that is ignored, or an empty shell variable, would make a verb do something else than was meant: `bootstrap --cluster ID` a second cluster, and
+ * `recover --state ""` a recovery from the log. */
+static const char *option_refused(const char *verb, int code, const char *word)
+{
+    const char *own = text_equal(verb, "join") ? "cCG" : text_equal(verb, "recover") ? "cFRYBS" : "c";
+
+    if (strchr(own, code) == NULL)
+        return "is not an option of this command";
+    if (code != 'F' && (optarg[0] == '\0' || (optarg == word && strncmp(optarg, "--", 2) == 0)))
+        return "lacks its value";
+    return (code == 'G' || code == 'B') && positive(optarg) == 0 ? "needs a number above 0" : NULL;
+}
+
 static bool take_options(int argc, char **argv, struct command_line *line)
 {
-    char *end = NULL;
-    int code;
+    int code, place = 0;
 
     optind = 2;
-    while ((code = getopt_long(argc, argv, "c:", options, NULL)) != -1) {
+    while ((code = getopt_long(argc, argv, "c:", options, &place)) != -1 && code != '?') {
+        const char *why = option_refused(argv[1], code, argv[optind - 1]);
+
+        if (why != NULL) {
+            (void)fprintf(stderr, "coordd %s: -%s%s %s\n", argv[1], code == 'c' ? "c" : "-",
+                          code == 'c' ? "" : options[place].name, why);
+            return false;
+        }
         if (code == 'c')
             line->path = optarg;
         else if (code == 'C')
             line->cluster = optarg;
         else if (code == 'G')
-            line->generation = strtoull(optarg, NULL, 10);
+            line->generation = positive(optarg);
         else if (code == 'F')
             line->recover.force = true;
         else if (code == 'R')
@@ -255,14 +280,10 @@ static bool take_options(int argc, char **argv, struct command_line *line)
             line->recover.confirm = optarg;
         else if (code == 'S')
             line->recover.state = optarg;
-        else if (code == 'B') {
-            line->recover.before = strtoull(optarg, &end, 10);
-            if (line->recover.before == 0 || *end != '\0')
-                return false;
-        } else
-            return false;
+        else
+            line->recover.before = positive(optarg);
     }
-    return optind == argc;
+    return code == -1 && optind == argc;
 }
 
 /* Otherwise the next file that is opened takes such a place, and the log's lines would go into it. */

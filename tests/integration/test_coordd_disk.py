@@ -64,6 +64,16 @@ cluster:
             self.assertEqual((done.returncode, self.data.exists()), (2, False), verb)
             self.assertIn("coordd bootstrap", done.stderr)
 
+    def test_an_option_that_would_be_ignored_or_misread_is_refused(self):
+        for line, said in ((("bootstrap", "--cluster", "852981fb76ee1162"), "--cluster is not an option of this command"),
+                           (("quarantine", "--before", "5"), "--before is not an option of this command"),
+                           (("recover", "--state", "", "--force"), "--state lacks its value"),
+                           (("recover", "--reason", "--before=5"), "--reason lacks its value"),
+                           (("join", "--cluster", "852981fb76ee1162", "--generation", "-1"), "--generation needs a number above 0")):
+            done = self.coordd(*line)
+            self.assertEqual((done.returncode, self.data.exists()), (2, False), line)
+            self.assertIn(f"coordd {line[0]}: {said}\n", done.stderr)
+
     def test_damage_ends_with_3_and_quarantine_gets_out(self):
         self.bootstrap()
         metadata = self.data / "node/raft/metadata1"
