@@ -125,6 +125,8 @@ static int take_options(struct ctl *ctl, int argc, char **argv, char given[GIVEN
             word = ctl_format("--%s", entries[i].name);
         if (!text_has_word(given, word.text))
             text_add(given, GIVEN_MAX_BYTES, "%s ", word.text);
+        else if (optarg != NULL && !text_has_word(CTL_EVERYWHERE, word.text)) /* `pause -s a -s b` would pause only b */
+            return ctl_usage(ctl, "--%s is given twice, and takes one value", entries[i].name);
     }
     return CTL_OK;
 }

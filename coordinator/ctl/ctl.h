@@ -12,6 +12,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#define CTL_EVERYWHERE "-S --server --pki --json --timeout" /* a script may put them before any command */
 #define CTL_SOCKET_DEFAULT "/run/coord/coordd.sock"
 #define CTL_TIMEOUT_MS_DEFAULT 15000
 #define CTL_OPERANDS_MAX (NODES_MAX * 2 * SERVICES_MAX) /* the kept reports of every node */

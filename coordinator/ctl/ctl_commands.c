@@ -5,7 +5,6 @@
 
 #include <string.h>
 
-#define EVERYWHERE "-S --server --pki --json --timeout" /* a script may put them before any command */
 #define AT_NODE "--certificate --key --authority "
 
 #define MANY CTL_OPERANDS_MAX
@@ -15,7 +14,7 @@ struct ctl_command {
     int (*run)(const struct ctl *ctl);
     size_t operands_min, operands_max;
     enum { AS_GIVEN, ONE_SERVICE } service; /* ONE_SERVICE: when none is named, the only one is chosen */
-    /* The options besides EVERYWHERE. All others are refused: a --dry-run that is ignored would do the real thing. */
+    /* The options besides CTL_EVERYWHERE. All others are refused: a --dry-run that is ignored would do the real thing. */
     const char *options;
     const char *usage, *help; /* `help` NULL: not in the help */
 };
@@ -200,7 +199,7 @@ static int check(const struct ctl *ctl, const struct ctl_command *command, char 
     const char *option;
 
     while ((option = strsep(&options, " ")) != NULL)
-        if (option[0] != '\0' && !text_has_word(EVERYWHERE, option) && !text_has_word(command->options, option))
+        if (option[0] != '\0' && !text_has_word(CTL_EVERYWHERE, option) && !text_has_word(command->options, option))
             return ctl_usage(ctl, "%s: %s is not an option of this command", name.text, option);
     if (ctl->operand_count + named > command->operands_max)
         return ctl_usage(ctl, "%s: '%s' is one too many (put quotes around a text that has blanks)", name.text,
@@ -339,6 +338,6 @@ int ctl_complete(const struct ctl *ctl)
         if (entry->sub == NULL || has_sub(entry, ctl->operands[1]))
             print_words(ctl, entry->options);
     }
-    print_words(ctl, EVERYWHERE " --help");
+    print_words(ctl, CTL_EVERYWHERE " --help");
     return CTL_OK;
 }

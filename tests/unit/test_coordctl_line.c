@@ -59,6 +59,16 @@ TEST(a_wrong_command_line_is_exit_2)
     assert_int_equal(run("version"), 0);
 }
 
+TEST(a_value_is_not_dropped_for_a_second_one)
+{
+    api_fixture_begin(FIXTURE_READY);
+    assert_int_equal(run_line("pause -s shop --service app"), 2);
+    assert_says(err, "--service is given twice");
+    assert_int_equal(run_line("--timeout 1s status --timeout 5s"), 0); /* as behind an alias */
+    assert_says(out, "mode auto, armed  epoch 1");
+    api_fixture_end();
+}
+
 /* Who writes --dry-run must not get the deed. The node would do each of them. */
 TEST(an_option_of_another_command_is_refused)
 {
