@@ -192,6 +192,9 @@ void api_promote(const struct api_call *c)
     } else if (start->kind == OPERATION_SWITCHOVER && switchover_target_refused(c->s, c->service, start->to, &why)) {
         api_refuse(c->x, STATUS_REFUSED, phrase_say(why).text, "%s is not prepared to take %s", in.site,
                    svc->config.name);
+    } else if (in.dry_run && (api_self(c->api).leader == 0 || api_self(c->api).behind)) {
+        api_refuse(c->x, STATUS_NO_LEADER, "ask another node; coordctl status shows which are in contact",
+                   "a dry run here would judge by an old state: this node knows no leader, or is behind it");
     } else if (in.dry_run) {
         answer_dry_run(c->s, c->x, start);
     } else {

@@ -313,6 +313,12 @@ static char *yaml_body(const char *format, const char *more)
     return body;
 }
 
+TEST(a_node_without_a_leader_passes_no_dry_run)
+{
+    api_fixture_begin(FIXTURE_NO_LEADER);
+    assert_int_equal(call("POST", "/v1/services/app/switchover", "{\"site\":\"site-b\",\"dry_run\":true}"), 503);
+}
+
 TEST(the_dry_run_of_a_switchover_asks_the_gates_of_a_switchover)
 {
     api_fixture_begin(FIXTURE_READY);
