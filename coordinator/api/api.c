@@ -20,8 +20,8 @@ struct follower {
     struct follower *next;
     struct http_exchange *x;
     uint64_t last_number;
-    service_id service;      /* SERVICE_NONE: all */
-    struct tls_identity who; /* nobody on the socket */
+    char service[NAME_MAX_BYTES]; /* "": all. Its number may pass to another service */
+    struct tls_identity who;      /* nobody on the socket */
 };
 
 /* ---- answering ---- */
@@ -183,6 +183,8 @@ static uint64_t since_of(const struct state *s, service_id service, uint64_t las
 static void follower_feed(struct follower *f)
 {
     const struct state *s = api_state(f->api);
+    service_id service = f->service[0] != '\0' ? state_service(s, f->service) : SERVICE_NONE;
+    bool removed = f->service[0] != '\0' && service == SERVICE_NONE;
 
     for (uint64_t n = first_number(s, f->last_number); n <= s->events.last_number; n++) {
         const struct event *event = event_get(s, n);
@@ -191,7 +193,7 @@ static void follower_feed(struct follower *f)
         size_t length;
 
         f->last_number = n;
-        if (!wanted(event, f->service))
+        if (removed || !wanted(event, service))
             continue;
         line = api_view_event(s, event);
         text = json_print(line);
@@ -246,9 +248,9 @@ static void follow_events(struct api *api, struct http_exchange *x, const struct
         return;
     }
     f = memory_zeroed(sizeof *f);
-    *f = (struct follower){
-        .api = api, .next = api->followers, .x = x, .last_number = since, .service = service, .who = *who
-    };
+    *f = (struct follower){ .api = api, .next = api->followers, .x = x, .last_number = since, .who = *who };
+    if (service != SERVICE_NONE)
+        text_set(f->service, sizeof f->service, "%s", api_state(api)->services[service].config.name);
     api->followers = f;
     http_stream_begin(x, 200, "application/x-ndjson", on_follower_gone, f);
     follower_feed(f);

@@ -1,6 +1,8 @@
 /* A services file that names other places for servers that answer: over a real socket and the real core. */
 #include "api_fixture.h"
 
+#include "io/http_call.h"
+
 #include <signal.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -60,6 +62,43 @@ TEST(a_file_is_applied_whole_or_not_at_all)
         send_file("/v1/config/apply", SERVICE("app", "2MiB", "1", "5432") SERVICE("two", "3MiB", "9", "5432"), ""),
         200);
     assert_int_equal(json_look_int(answer, "version", 0), 6); /* one removed, one changed, and `app` left alone */
+}
+
+/* Called for the stream's first line, and then for each later one: until `two` is paused. */
+static bool remove_and_add_two(void *ctx, const char *data, size_t length)
+{
+    bool *done = ctx;
+
+    if (!*done) {
+        *done = true;
+        assert_int_equal(send_file("/v1/config/apply", SERVICE("app", "1MiB", "1", "5432"), ""), 200);
+        assert_int_equal(
+            send_file("/v1/config/apply", SERVICE("app", "1MiB", "1", "5432") SERVICE("two", "1MiB", "9", "5432"), ""),
+            200);
+        assert_int_equal(call("POST", "/v1/services/two/pause", NULL), 200);
+    }
+    return memmem(data, length, "two paused", 10) == NULL;
+}
+
+TEST(a_stream_of_events_follows_its_service_by_name)
+{
+    bool done = false;
+    struct http_call_request request = { .method = "GET",
+                                         .target = "/v1/events?service=two&follow=1",
+                                         .timeout_ms = 20000,
+                                         .on_data = remove_and_add_two,
+                                         .ctx = &done };
+    struct http_call_answer got;
+
+    api_fixture_begin(FIXTURE_READY);
+    request.socket_path = fixture.socket_path;
+    assert_int_equal(
+        send_file("/v1/config/apply", SERVICE("app", "1MiB", "1", "5432") SERVICE("two", "1MiB", "9", "5432"), ""),
+        200);
+    (void)alarm(60); /* a stream that has begun has no timeout */
+    assert_int_equal(http_call(&request, &got, &(struct error){ 0 }), STATUS_OK);
+    (void)alarm(0);
+    http_call_answer_free(&got);
 }
 
 TEST(a_dry_run_that_is_misspelt_applies_nothing)
