@@ -177,8 +177,8 @@ void fsm_member_remove(struct state *s, const struct command *c, struct outcome 
         return;
     text_set(name, sizeof name, "%s", s->members[slot].name);
     note_overrides(s, c, in, name);
-    event_add(s, FACT_MEMBER_REMOVED, SERVICE_NONE, s->members[slot].site, 0, "%s\t%" PRIu64 "\t%s", name, in->node,
-              c->who);
+    event_add(s, FACT_MEMBER_REMOVED, SERVICE_NONE, s->members[slot].site, 0, "%s\t%" PRIu64 "\t%s\t%s", name, in->node,
+              c->who, in->reason);
     forget(s, (unsigned)slot);
 }
 
@@ -201,7 +201,8 @@ void fsm_member_set(struct state *s, const struct command *c, struct outcome *o)
     m->voter = in->voter;
     if (!m->voter && s->lead_wanted == m->id)
         s->lead_wanted = 0;
-    event_add(s, m->voter ? FACT_VOTE_GIVEN : FACT_VOTE_TAKEN, SERVICE_NONE, m->site, 0, "%s\t%s", m->name, c->who);
+    event_add(s, m->voter ? FACT_VOTE_GIVEN : FACT_VOTE_TAKEN, SERVICE_NONE, m->site, 0, "%s\t%s\t%s", m->name, c->who,
+              in->reason);
 }
 
 void fsm_lead(struct state *s, const struct command *c, struct outcome *o)

@@ -62,9 +62,9 @@
     X(FACT_VOTER_ADDED, "member_added", EVENT_NODE, "node {node} (id {id}, {address}) at {site} added with a vote by {who}") \
     X(FACT_MEMBER_ADDED, "member_added", EVENT_NODE, "node {node} (id {id}, {address}) at {site} added without a vote by {who}") \
     X(FACT_MEMBER_FORCED, "member_forced", EVENT_ALARM, "gate {gate} overridden for node {node} by {who}: {reason}") \
-    X(FACT_MEMBER_REMOVED, "member_removed", EVENT_NODE, "node {node} (id {id}) removed by {who}") \
-    X(FACT_VOTE_GIVEN, "vote", EVENT_NODE, "node {node} gets a vote as soon as it is heard and has caught up, by {who}") \
-    X(FACT_VOTE_TAKEN, "vote", EVENT_NODE, "node {node} loses its vote, by {who}") \
+    X(FACT_MEMBER_REMOVED, "member_removed", EVENT_NODE, "node {node} (id {id}) removed by {who}[: {reason}]") \
+    X(FACT_VOTE_GIVEN, "vote", EVENT_NODE, "node {node} gets a vote as soon as it is heard and has caught up, by {who}[: {reason}]") \
+    X(FACT_VOTE_TAKEN, "vote", EVENT_NODE, "node {node} loses its vote, by {who}[: {reason}]") \
     X(FACT_LEAD, "lead", EVENT_NODE, "node {node} shall lead for {minutes} minutes, says {who}") \
     X(FACT_RECOVERED, "recovered", EVENT_ALARM, "generation {generation} begins with node {node} alone: a forced recovery by {who}: {reason}") \
     X(FACT_MEMBER_LOST, "member_lost", EVENT_NODE, "node {node} (id {id}) removed by the recovery: add it under a new id") \

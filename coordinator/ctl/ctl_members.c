@@ -130,6 +130,8 @@ int ctl_members_change(const struct ctl *ctl)
         return ctl_usage(ctl, "members %s: name one member, by its name or its id", ctl->sub);
     if (ctl->force != NULL && ctl->confirm == NULL)
         return ctl_usage(ctl, "members %s: --force needs --reason \"WHY\" --confirm NAME", ctl->sub);
+    if (ctl->force == NULL && ctl->confirm != NULL) /* it would confirm nothing, whichever node it names */
+        return ctl_usage(ctl, "members %s: --confirm belongs to --force", ctl->sub);
     exits = text_equal(ctl->sub, "remove") && is_asked_about_itself(ctl);
     exit_code = ctl_show(ctl, ctl_format("/v1/members/%s/%s", encoded, ctl->sub).text, ctl_body(ctl), print_done);
     return exit_code == CTL_OK && !text_equal(ctl->sub, "promote") ? await_raft(ctl, exits) : exit_code;

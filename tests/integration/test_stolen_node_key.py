@@ -99,7 +99,7 @@ class StolenNodeKey(support.LabTest):
         remove = {node: command("member_remove", struct.pack("<QBI", node, 0, 7) + text("why not"), who="alice") for node in (1, 2)}
         lead = {who: command("lead", struct.pack("<Q", 1), who=who) for who in ("alice", "bob")}  # the witness would lead soon
         self.order("node a1 shall lead for 10 minutes, says alice via c1", lead["alice"])
-        self.order("node b1 (id 2) removed by alice via c1", remove[2])
+        self.order("node b1 (id 2) removed by alice via c1: why not", remove[2])
         self.order("node a1 shall lead for 10 minutes, says bob via c1", remove[1], lead["bob"])
         self.assertEqual({member["name"] for member in self.leader.ctl("members", "list")["members"]}, {"a1", "c1"})
 

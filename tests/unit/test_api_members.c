@@ -110,6 +110,15 @@ TEST(a_refusal_names_the_gate_and_the_exact_override)
     assert_null(member("a1"));
 }
 
+TEST(the_reason_of_a_change_is_recorded_without_an_override_too)
+{
+    assert_int_equal(call("POST", "/v1/members/b1/demote", "{\"reason\":\"ticket 76\"}"), 200);
+    assert_int_equal(call("POST", "/v1/members/b1/remove", "{\"reason\":\"ticket 77\"}"), 200);
+    assert_int_equal(call("GET", "/v1/events", NULL), 200);
+    assert_says(raw, ": ticket 76");
+    assert_says(raw, ": ticket 77");
+}
+
 TEST(another_node_is_asked_to_lead)
 {
     assert_int_equal(call("POST", "/v1/members/transfer", "{\"to\":\"b1\"}"), 200);

@@ -118,6 +118,7 @@ TEST(an_option_of_another_command_is_refused)
             fail_msg("%s: %s%s", foreign[i], out, err);
         assert_string_equal(out, "");
     }
+    assert_int_equal(run_line("members demote b1 --confirm a1"), 2);
     assert_int_equal(run_line("members demote b1 --dry-run"), 2);
     assert_says(err, "coordctl: members demote: --dry-run is not an option of this command\n");
     assert_int_equal(run("status"), 0);
