@@ -56,7 +56,9 @@ paths:
   /v1/services/{service}/why:
     get:
       summary: Why the service is where it is; each decision and each non-decision with its reason.
-      parameters: [ { $ref: "#/components/parameters/service" } ]
+      parameters:
+        - { $ref: "#/components/parameters/service" }
+        - { name: site, in: query, schema: { type: string }, description: "the target whose gates are asked; left out: where a failover would go" }
       responses:
         "403": { $ref: "#/components/responses/Forbidden" }
         "200": { description: ok, content: { application/json: { schema: { $ref: "#/components/schemas/Why" } } } }

@@ -455,13 +455,18 @@ void api_get_why(const struct api_call *c)
     const struct state *s = c->s;
     service_id service = c->service;
     int64_t now_ms = api_now_ms(c->api);
-    struct json_t *o = json_make_object(), *lines = json_make_array();
-    site_id target = gates_best_target(s, service, now_ms);
+    const char *site = http_parameter(c->request, "site");
+    struct json_t *o, *lines;
+    site_id target;
     struct api_promises promises = api_promises_of(c->api, service);
     struct api_judgement judgement;
     struct api_node node = api_self(c->api);
     uint64_t first = 1, found = 0;
 
+    if (!api_choose_site(c, site != NULL ? site : "", gates_best_target(s, service, now_ms), &target))
+        return;
+    o = json_make_object();
+    lines = json_make_array();
     api_judge(s, service, &promises, now_ms, &judgement);
     json_put_text(o, "service", c->svc->config.name);
     json_put_text(o, "mode", mode_word(c->svc->config.mode));
@@ -470,8 +475,7 @@ void api_get_why(const struct api_call *c)
     put_site(o, "target", s, target);
     /* Before the first lease there is no primary to lose, and the gates would take the future primary for a standby. */
     json_put(o, "gates",
-             c->svc->primary != SITE_NONE && target != SITE_NONE ? api_view_obstacles(s, service, target, &node, now_ms)
-                                                                 : json_make_array());
+             c->svc->primary != SITE_NONE ? api_view_obstacles(s, service, target, &node, now_ms) : json_make_array());
     /* The last ones of this service, and what was said of nodes: a silent node is evidence for every service. */
     for (uint64_t n = s->events.last_number; n >= 1 && found < WHY_EVENTS_MAX; n--) {
         const struct event *event = event_get(s, n);

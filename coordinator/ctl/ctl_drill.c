@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "core/schedule.h"
+#include "io/http_call.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -207,6 +208,16 @@ static void look_at_objective(struct survey *d, const struct json_t *report, int
 
 /* ---- asking ---- */
 
+/* With --site the drill goes there, so that site's gates count. */
+static struct json_t *ask_why(const struct ctl *ctl)
+{
+    char site[128];
+
+    if (ctl->site == NULL || !http_encode(ctl->site, site, sizeof site))
+        return ctl_try_get(ctl, ctl_service_path(ctl, "/why").text);
+    return ctl_try_get(ctl, ctl_service_path(ctl, ctl_format("/why?site=%s", site).text).text);
+}
+
 /* Reads what is the same at every node from the first node that answers. The gates come before the summary, which repeats one of them. */
 static void look_at_cluster(struct survey *d, const struct ctl *ctl)
 {
@@ -215,7 +226,7 @@ static void look_at_cluster(struct survey *d, const struct ctl *ctl)
 
     if (json_look_text(json_look(d->first, "cluster"), "leader") == NULL)
         add(d, true, NULL, "no leader: nothing can be decided", "start coordd until a majority runs");
-    answer = ctl_try_get(ctl, ctl_service_path(ctl, "/why").text);
+    answer = ask_why(ctl);
     text_set(d->target, sizeof d->target, "%s", ctl_word_or(answer, "target", ""));
     look_at_gates(d, answer);
     json_free(answer);

@@ -23,6 +23,13 @@ TEST(each_finding_costs_and_has_its_way_out)
     assert_null(strstr(out, "within a year"));
 }
 
+TEST(a_drill_is_judged_for_the_site_that_it_is_to_go_to)
+{
+    api_fixture_begin(FIXTURE_READY);
+    assert_int_equal(run("drill", "start", "--mode", "switchover", "--site", "site-a"), 2);
+    assert_says(err, "app: 0 of 100 for a failover to site-a\n");
+}
+
 TEST(a_missed_objective_is_told)
 {
     api_fixture_begin(FIXTURE_READY);
