@@ -232,22 +232,23 @@ static void end_name(struct route53_step *r)
 static void on_name(struct route53_step *r)
 {
     const struct route53_look *seen = &r->look;
-
     /* action/names watches the public zones. It would take a public zone's answer for that of a private one with the same name. */
-    if (r->address != NULL && r->a->checks && r->zone.is_private && r->serves &&
-        (seen->count != 1 || !text_equal(seen->value, r->address))) {
+    bool watches = r->address != NULL && r->a->checks && r->zone.is_private && r->serves;
+
+    if (watches && (seen->count != 1 || !text_equal(seen->value, r->address))) {
         step_end_failed(r->a, "%s is not %s in the private zone: coordctl takeover %s", TEXT_SHORT(seen->name, 50),
                         r->address, r->a->config.name);
+        return;
+    }
+    if ((watches || (r->address == NULL && r->a->checks)) && seen->ttl_s > r->keys->ttl_s) {
+        step_end_failed(r->a,
+                        "%s has ttl %" PRIu32 ", not %" PRIu32 ": after a move clients go to the old site for so long",
+                        TEXT_SHORT(seen->name, 60), seen->ttl_s, r->keys->ttl_s);
         return;
     }
     if (r->address != NULL) {
         r->right = r->right && seen->count == 1 && text_equal(seen->value, r->address) && seen->ttl_s == r->keys->ttl_s;
         route53_create_address(&r->batch, seen->name, r->address, r->keys->ttl_s);
-    } else if (r->a->checks && seen->ttl_s > r->keys->ttl_s) {
-        step_end_failed(r->a,
-                        "%s has ttl %" PRIu32 ", not %" PRIu32 ": after a move clients go to the old site for so long",
-                        TEXT_SHORT(seen->name, 60), seen->ttl_s, r->keys->ttl_s);
-        return;
     } else if (r->a->checks && r->serves && seen->count > 0) {
         step_end_failed(r->a, "the records of %s are turned away from %s: coordctl takeover %s",
                         TEXT_SHORT(seen->name, 50), r->a->site_name, r->a->config.name);

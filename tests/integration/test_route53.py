@@ -289,9 +289,11 @@ class Route53(Amazon):
             self.assertIn("is not 192.0.2.2 in the private zone", self.check("ns.example.net"))
         self.assertTrue(self.point_at("site-b", 2)[0])
         self.assertEqual(self.check("ns.example.net"), FINE)
-        self.sdk.change_resource_record_sets(HostedZoneId=self.zone, ChangeBatch={"Changes": [{"Action": "UPSERT", "ResourceRecordSet": {
-            "Name": NAME, "Type": "A", "TTL": 60, "ResourceRecords": [{"Value": "192.0.2.1"}]}}]})
-        self.assertEqual(self.check("ns.example.net"), f"{NAME} is not 192.0.2.2 in the private zone: coordctl takeover app")
+        for address, ttl, said in (("192.0.2.2", 86400, "has ttl 86400, not 60: after a move clients go to the old site for so long"),
+                                   ("192.0.2.1", 60, "is not 192.0.2.2 in the private zone: coordctl takeover app")):
+            self.sdk.change_resource_record_sets(HostedZoneId=self.zone, ChangeBatch={"Changes": [{"Action": "UPSERT", "ResourceRecordSet": {
+                "Name": NAME, "Type": "A", "TTL": ttl, "ResourceRecords": [{"Value": address}]}}]})
+            self.assertEqual(self.check("ns.example.net"), f"{NAME} {said}")
         self.assertTrue(self.point_at("site-b", 9)[0])
         self.assertEqual(self.there()[0], ["192.0.2.2"])
         self.assertIn("epoch 9 of site-b is published", self.check("ns.example.net"))
