@@ -281,6 +281,11 @@ static void on_mark(struct route53_step *r)
         memmove(seen, seen + 1, length - 2);
         seen[length - 2] = '\0';
     }
+    if (strchr(seen, '"') != NULL) { /* only the first would be judged, and all would be deleted */
+        step_end_failed(r->a, "%s has more than one text: delete those that are not coord's",
+                        TEXT_SHORT(r->mark_name, 80));
+        return;
+    }
     if (r->look.count > 0 && sentinel_judge(seen, &r->wanted, &ours, &why) != STATUS_OK) {
         step_end_failed(r->a, "%s: %s", TEXT_SHORT(r->mark_name, 80), why.text);
         return;

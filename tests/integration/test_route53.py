@@ -200,6 +200,12 @@ class Route53(Amazon):
         self.assertEqual(self.point_at("site-b", 2), (False, "Route 53: app.example.org has a record with SetIdentifier: use action route53_sets"))
         self.assertEqual(self.there(), (["198.51.100.7"], []))
 
+    def test_a_sentinel_with_a_second_text_is_left_alone(self) -> None:
+        texts = ['"epoch=1 service=app site=site-a"', '"epoch=9 service=app site=site-a"']
+        self.make(Name=f"_coord.{NAME}", Type="TXT", TTL=60, ResourceRecords=[{"Value": text} for text in texts])
+        self.assertIn("has more than one text", self.point_at("site-b", 2)[1])
+        self.assertEqual(self.there(), ([], texts))
+
     def test_the_records_of_a_name_are_read_page_by_page(self) -> None:
         others = [f"old {number:02}&" for number in range(45)]
         for site in *others, "site-b":
