@@ -415,12 +415,13 @@ static void say(const struct allowed_program *program, char *out, size_t capacit
         text_add(out, capacity_bytes, "%s%s", i > 0 ? " " : "", program->run[i]);
 }
 
-static void by_hand(const void *with, const char *address, char *out, size_t capacity_bytes)
+/* The person's present context may be another site's cluster, where a `stop` would stop production. */
+static void by_hand(const void *with, const char *site, char *out, size_t capacity_bytes)
 {
-    static const struct cluster own = { .kubectl = "kubectl", .manifests = "MANIFESTS" };
+    struct cluster own = { .manifests = "MANIFESTS" };
     struct allowed_program program;
 
-    (void)address;
+    text_set(own.kubectl, sizeof own.kubectl, "kubectl --kubeconfig=KUBECONFIG_OF_%s", site);
     for (unsigned i = 0; command_at(with, &own, NULL, i, &program); i++) {
         text_add(out, capacity_bytes, "%s", i > 0 ? " && " : "");
         say(&program, out, capacity_bytes);

@@ -117,6 +117,7 @@ TEST_ON(a_long_command_for_a_person_is_whole, struct core *k)
     plan = plan_at(k, NODE_C);
     command = json_look_text(step_named(plan, "app"), "by_hand");
     assert_true(strlen(command) > 1000);
+    assert_says(strrchr(command, '&'), "kubectl --kubeconfig=KUBECONFIG_OF_site-b ");
     assert_says(strrchr(command, '&'), "rollout status deployment/the-last-one");
     json_free(plan);
 }
