@@ -421,7 +421,9 @@ static enum status plan_pairs(struct plan *p, const struct target *t, struct err
 
     if (strncmp(t->name, HOME, sizeof HOME - 1) != 0) {
         text_set(p->fix, sizeof p->fix,
-                 "in the services file let the step write " HOME "%s, apply the file, and try again",
+                 t->name[0] == '*' ? "take %s out of the step, and make it an alias of the name that clients look up"
+                                   : "in the services file let the step write " HOME
+                                     "%s, apply the file, and try again",
                  TEXT_SHORT(t->name, 200));
         return error_set(err, STATUS_INVALID, "step %s of %s changes %s directly, the name that clients look up",
                          t->step, t->service->name, TEXT_SHORT(t->name, 200));

@@ -135,6 +135,8 @@ class DnsPlan(support.LabTest):
         self.apply(self.lab.dns.step.replace(HOME, SERVICE_NAME))
         self.assertRegex(refused("--address", self.addresses),
                          rf"changes {SERVICE_NAME} directly, the name that clients look up\s.*write {HOME}, apply the file")
+        self.apply(self.lab.dns.step.replace(HOME, f'"*.{SERVICE_NAME}"'))
+        self.assertIn(f"take *.{SERVICE_NAME} out of the step", refused("--address", self.addresses))
         self.apply(self.lab.dns.step, sites='site-b, address: "2001:db8::1"')
         self.assertIn("all IPv4 or all IPv6", refused("--address", self.addresses))
 
