@@ -7,7 +7,7 @@ void fsm_ask_for(struct state *s, const struct service *svc, const struct step_r
 {
     if (run_held(run) && plan_run_has_turn(svc, &svc->operation, run))
         event_add(s, FACT_STEP_HELD, svc->operation.service, run->site, svc->operation.id, "%s\t%s",
-                  run_tries(run) > 0 ? "retry" : "approve", run->name);
+                  phrase_given(&run->detail) ? "retry" : "approve", run->name);
 }
 
 void fsm_ask_people(struct state *s, const struct service *svc)

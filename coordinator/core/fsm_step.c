@@ -324,6 +324,8 @@ void fsm_step_begin(struct state *s, const struct command *c, struct outcome *o)
         if (run->state != RUN_PENDING || !text_equal(run->name, in->step))
             continue;
         run->retry_after_ms = 0;
+        if (phrase_is(&run->detail, PHRASE_MAY_HAVE_RUN)) /* it would pass for a failed attempt */
+            run->detail = (struct phrase){ 0 };
         event_add(s, FACT_STEP_BEGUN, svc->operation.service, run->site, svc->operation.id, "%s\t%s\t%s", run->name,
                   c->who, in->reason);
         found = true;

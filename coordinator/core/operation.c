@@ -149,13 +149,14 @@ const char *run_move(struct step_run *run, enum run_event event)
 
 void run_begin_anew(struct step_run *run, const struct takeover_step *step)
 {
-    bool held = step->approve || (step->once && (run->attempt > 0 || run->retry_after_ms == RUN_HELD_MS));
+    bool may_have_run = step->once && (run->attempt > 0 || phrase_is(&run->detail, PHRASE_MAY_HAVE_RUN));
+    bool held = step->approve || may_have_run || (step->once && run->retry_after_ms == RUN_HELD_MS);
 
     (void)run_move(run, RUN_EV_MENDED);
     run->ended_ms = 0;
     run->retry_after_ms = held ? RUN_HELD_MS : 0;
     run->mended = run->attempt; /* `attempt` keeps counting, so that a late result cannot match a new attempt */
-    run->detail = (struct phrase){ 0 };
+    run->detail = may_have_run ? phrase_of(PHRASE_MAY_HAVE_RUN, "") : (struct phrase){ 0 };
 }
 
 const struct step_run *operation_run(const struct operation *op, enum step step, site_id site)

@@ -189,6 +189,7 @@ void plan_begin(const struct state *s, struct operation *op)
 static void add_step(const struct service_config *config, struct operation *op, uint8_t place)
 {
     const struct takeover_step *step = service_config_step(config, place);
+    bool may_have_run = step->once && op->kind == OPERATION_TAKEOVER;
 
     for (const struct site_config *site = config->sites; site < config->sites + config->site_count; site++) {
         struct step_run *run;
@@ -197,7 +198,9 @@ static void add_step(const struct service_config *config, struct operation *op, 
             continue;
         run = operation_add_run(op, STEP_TAKEOVER, site->site);
         run->takeover = place;
-        run->retry_after_ms = step->approve || (step->once && op->kind == OPERATION_TAKEOVER) ? RUN_HELD_MS : 0;
+        run->retry_after_ms = step->approve || may_have_run ? RUN_HELD_MS : 0;
+        if (may_have_run)
+            run->detail = phrase_of(PHRASE_MAY_HAVE_RUN, "");
         (void)text_copy(run->name, sizeof run->name, step->name);
     }
 }

@@ -268,6 +268,7 @@
     X(PHRASE_SITE_AWAY, "site_away", "left out: the node there is not in contact") \
     X(PHRASE_TARGET_UNPROVEN, "target_unproven", "left out: a step was skipped at {site}, so the other sites stay as they are") \
     X(PHRASE_FOR_FAILOVER, "for_failover", "given up: a failover takes priority") \
+    X(PHRASE_MAY_HAVE_RUN, "may_have_run", "perhaps earlier. The step has `once`: see whether it had its effect") \
     X(PHRASE_FOR_PROMOTION, "for_promotion", "given up: another promotion follows") \
     X(PHRASE_FOR_ABORT, "for_abort", "given up: it was aborted") \
     X(PHRASE_FOR_STEP, "for_step", "given up: step {step} failed") \

@@ -349,3 +349,24 @@ TEST_ON(a_step_that_was_skipped_before_an_outage_does_not_keep_it_open, struct c
     assert_true(core_app(k)->outage.lasts);
     assert_false(core_app(k)->outage.step_skipped);
 }
+
+TEST_ON(a_step_that_runs_once_is_no_ordinary_approval_in_a_later_operation, struct core *k)
+{
+    struct service_config config;
+    struct plan_wait wait;
+
+    core_app(k)->config.takeover[0].once = true;
+    config = core_app(k)->config;
+    assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    assert_true(core_event_says(k, EVENT_ALARM, "waits for a person: coordctl retry "));
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(phrase_say(wait.what).text, "see whether it had its effect");
+    assert_says(wait.way_out, "coordctl retry ");
+    text_set(config.takeover[0].with, WITH_MAX_BYTES, "{\"program\": \"other\"}");
+    assert_accepted(core_configure(k, &config), k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(phrase_say(wait.what).text, "see whether it had its effect");
+    assert_accepted(core_begin(k, "dns") && core_assign(k, STEP_DNS, A), k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(wait.way_out, "wait; if it hangs");
+}
