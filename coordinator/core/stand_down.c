@@ -97,7 +97,7 @@ bool stand_down_next(const struct state *s, service_id service, int64_t now_ms, 
 {
     const struct service *svc = &s->services[service];
 
-    if (drill_active(&svc->drill) && (svc->drill.mode == DRILL_ISOLATED || svc->drill.phase != DRILL_AWAY))
+    if (drill_active(&svc->drill) && svc->drill.phase != DRILL_AWAY)
         return false;
     /* While no primary serves, the next failover needs what runs at the other sites. */
     if (!lease_live(&svc->lease) || verdict_accuses_primary(svc) || partner_blocks(svc) || waits_for_repair(svc))

@@ -247,3 +247,24 @@ TEST_ON(only_a_standby_that_is_ready_is_cloned_but_it_may_lag_later, struct core
     assert_accepted(core_ready(k, B, false), k);
     assert_false(drill_ends(&k->state, APP, k->now_ms, &next));
 }
+
+TEST_ON(a_clone_that_is_kept_does_not_hold_on_leave_back, struct core *k)
+{
+    struct service_config *config = &core_app(k)->config;
+
+    config->runbook_count = 1;
+    config->runbooks[0] = (struct runbook){ .name = "leave", .step_count = 1, .steps = { config->takeover[1] } };
+    text_set(config->on_leave, sizeof config->on_leave, "leave");
+    isolate(k);
+    finish(k);
+    drill(k)->due_ms += 10 * SETTLE_MS;
+    stand_down_moved(core_app(k), B, A);
+    core_pass(k, SETTLE_MS);
+    assert_true(core_renew(k, true) && leader_does(k, COMMAND_OPERATION_START));
+    assert_string_equal(core_operation(k)->runbook, "leave");
+    finish(k);
+    core_pass(k, 10 * SETTLE_MS);
+    teardown_begins(k);
+    finish(k);
+    assert_int_equal(drill(k)->phase, DRILL_PASSED);
+}
