@@ -268,11 +268,20 @@ static void judge_stay(const struct state *s, struct service *svc)
         return;
     /* No outage begins in a pause. */
     if (outage_is_of_primary(svc, s->now_ms) || lost_partner ||
-        (d->phase == DRILL_AWAY && !service_enforced(svc) && verdict_accuses_primary(svc)))
+        (d->phase != DRILL_RETURNS && !service_enforced(svc) && verdict_accuses_primary(svc)))
         d->detail = phrase_of(PHRASE_OUTAGE_AWAY, "%s", state_site_name(s, svc->primary));
     else if (d->phase == DRILL_AWAY && s->now_ms - d->phase_ms >= SETTLE_MS && !phrase_given(&d->detail) &&
              verdict_application_fails(s, svc))
         d->detail = phrase_of(PHRASE_UNHEALTHY_AWAY, "%s", state_site_name(s, d->away));
+}
+
+/* The service is at the other site, and the leader is to bring it home. */
+static bool returns_by_itself(const struct service *svc)
+{
+    const struct drill *d = &svc->drill;
+
+    return d->mode != DRILL_ISOLATED && !d->by_hand &&
+           (d->phase == DRILL_AWAY || (d->phase == DRILL_LEAVES && has_arrived(svc)));
 }
 
 /* A person may have stopped the application, or be half way through a repair. The move home must not come at the moment when that work seems to end. */
@@ -282,16 +291,26 @@ static bool is_disturbed(const struct service *svc)
     bool runs_own = op->state == OPERATION_WORKING && service_config_runbook(&svc->config, op->runbook) != NULL &&
                     drill_part_of(op->runbook) == PART_NONE && !stand_down_is(&svc->config, op->runbook);
 
-    return svc->drill.phase == DRILL_AWAY && svc->drill.mode != DRILL_ISOLATED && !svc->drill.by_hand &&
-           (!service_enforced(svc) || runs_own);
+    return !service_enforced(svc) || runs_own;
+}
+
+/* Only a person starts `on_leave` after a skipped step, and the move home would follow it unannounced. Or the services file has changed since a
+ * scheduled drill began, and now asks for an approval. */
+static bool way_home_needs_person(const struct service *svc)
+{
+    uint8_t by_hand = svc->config.on_leave[0] != '\0' ? svc->leave_owed & (uint8_t)~svc->leave_due : 0;
+
+    return (by_hand & 1u << svc->drill.home) != 0 || (svc->drill.scheduled && schedule_moves_need_person(&svc->config));
 }
 
 void fsm_drill_follow(struct state *s, struct service *svc)
 {
     judge_stay(s, svc);
     judge_wait_for_partner(s, svc);
-    if (is_disturbed(svc))
+    if (returns_by_itself(svc) && is_disturbed(svc))
         wait_for_person(s, svc, FACT_DRILL_DISTURBED);
+    if (returns_by_itself(svc) && way_home_needs_person(svc))
+        wait_for_person(s, svc, FACT_DRILL_NEEDS_PERSON);
     if (drill_is_late(&svc->drill, s->now_ms))
         wait_for_person(s, svc, FACT_DRILL_LATE);
 }

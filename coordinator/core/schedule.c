@@ -46,14 +46,20 @@ static bool clones_unattended(const struct service_config *config)
            !runbook_asks_approval(config, drill_part_word(PART_TEARDOWN));
 }
 
+bool schedule_moves_need_person(const struct service_config *c)
+{
+    return c->mode != MODE_AUTO || asks_approval(c->takeover, c->takeover_count) ||
+           runbook_asks_approval(c, c->on_leave);
+}
+
 /* The cluster can start this drill by itself: it has a fixed hour, and nobody needs to approve a step, to switch a machine on again, or perhaps to bring back
  * the only standby of a `sync` service. */
 static bool moves_unattended(const struct service *svc, unsigned row)
 {
     const struct service_config *c = &svc->config;
 
-    if (c->drills.move_day == DAY_NEVER || c->mode != MODE_AUTO || asks_approval(c->takeover, c->takeover_count) ||
-        runbook_asks_approval(c, c->on_leave) || runbook_asks_approval(c, drill_part_word(PART_CHECK)))
+    if (c->drills.move_day == DAY_NEVER || schedule_moves_need_person(c) ||
+        runbook_asks_approval(c, drill_part_word(PART_CHECK)))
         return false;
     return row == DRILL_SWITCHOVER || (row == DRILL_LOSS && !service_config_needs_rejoin(c) &&
                                        (c->accept_vm_pause || !service_switches_off(svc, svc->primary)));

@@ -40,6 +40,8 @@ unsigned schedule_score(size_t finding_count);
 bool schedule_disarms(const struct service *svc);
 /* It is the hour of a scheduled move. A check that begins now also asks whether the service could come home. */
 bool schedule_move_is_due(const struct service *svc, int64_t now_ms);
+/* The mode or a step asks for an approval, so the cluster begins no planned move by itself. */
+bool schedule_moves_need_person(const struct service_config *config);
 
 /* For the leader, like drill_ends and drill_next. `time_is_utc`: `now_ms` agrees with the wall clocks. Otherwise a move would miss the hour that people expect. */
 bool schedule_ends(const struct state *s, service_id service, struct command *out);

@@ -97,6 +97,7 @@
     X(FACT_DRILL_AWAY, "drill_away", EVENT_OPERATION, "{service}: drill {operation}: {site} is the primary now; the next move is back to {home}") \
     X(FACT_DRILL_LATE, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because its way home is more than an hour late: coordctl failback {service}") \
     X(FACT_DRILL_DISTURBED, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because a person has paused the service, put it in shadow or begun a runbook. When that work is done: coordctl failback {service}") \
+    X(FACT_DRILL_NEEDS_PERSON, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because its way home needs a person now. Do what coordctl status says, then: coordctl failback {service}") \
     X(FACT_DRILL_UNDONE, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because its way home was undone: coordctl failback {service}") \
     X(FACT_DRILL_PASSED, "drill_passed", EVENT_OPERATION, "{service}: drill {operation} {result}: {detail}") \
     X(FACT_DRILL_ENDED, "drill_ended", EVENT_ALARM, "{service}: drill {operation} {result}, and {site} is the primary: {detail}") \

@@ -68,6 +68,53 @@ TEST_ON(and_a_database_that_is_down_in_a_pause, struct core *k)
     assert_says(phrase_say(drill(k)->detail).text, "an outage while it ran at site-b");
 }
 
+TEST_ON(also_before_the_checkpoint_of_the_move_and_then_a_person_brings_it_home, struct core *k)
+{
+    assert_true(start(k) && leader_does(k, COMMAND_OPERATION_START));
+    hand_over(k, A, B);
+    finish_but(k, STEP_CHECKPOINT);
+    follow(k, B, A);
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    all_say(k, OPINION_FAILED, 1u << KIND_DATABASE | 1u << KIND_PATH);
+    assert_says(phrase_say(drill(k)->detail).text, "an outage while it ran at site-b");
+    assert_accepted(core_set(k, SERVICE_RESUME), k);
+    finish(k);
+    assert_true(drill(k)->phase == DRILL_AWAY && drill(k)->due_ms == DRILL_BY_HAND_MS);
+}
+
+static void expect_a_call_for_a_person(struct core *k)
+{
+    assert_true(core_event_says(k, EVENT_ALARM, "its way home needs a person now"));
+    assert_true(drill(k)->stranded && drill(k)->due_ms == DRILL_BY_HAND_MS);
+}
+
+TEST_ON(after_a_skipped_step_the_way_home_does_not_follow_on_leave_unannounced, struct core *k)
+{
+    struct service_config *config = &core_app(k)->config;
+
+    config->runbook_count = 1;
+    config->runbooks[0] = (struct runbook){ .name = "leave", .step_count = 1, .steps = { config->takeover[1] } };
+    text_set(config->on_leave, sizeof config->on_leave, "leave");
+    assert_true(start(k) && leader_does(k, COMMAND_OPERATION_START));
+    hand_over(k, A, B);
+    assert_accepted(core_skip(k, "verify"), k);
+    finish(k);
+    expect_a_call_for_a_person(k);
+}
+
+TEST_ON(a_scheduled_drill_begins_no_way_home_that_has_come_to_need_an_approval, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    go_away(k);
+    config.takeover[0].approve = true;
+    assert_accepted(core_configure(k, &config), k);
+    assert_false(drill(k)->stranded); /* a person has begun it */
+    drill(k)->scheduled = true;
+    assert_accepted(core_pass_in_log(k, 1), k);
+    expect_a_call_for_a_person(k);
+}
+
 TEST_ON(a_second_failback_stays_where_the_drill_began, struct core *k)
 {
     core_app(k)->config.primary = B;
