@@ -80,8 +80,12 @@ static void judge_schedule(const struct service *svc, int64_t now_ms, struct api
     if (mode == NULL)
         return;
     out->health = API_WARNING;
-    api_way_out(out, "%scoordctl drill start %s --mode %s",
-                svc->schedule.finding_count > 0 ? "fix the finding, then " : "", svc->config.name, mode);
+    api_way_out(out, "%s", svc->schedule.finding_count > 0 ? "fix the finding, then " : "");
+    if (drill_active(&svc->drill)) /* another would be refused */
+        text_add(out->way_out, sizeof out->way_out, "see what drill %" PRIu64 " waits for: coordctl drill status %s",
+                 svc->drill.id, svc->config.name);
+    else
+        text_add(out->way_out, sizeof out->way_out, "coordctl drill start %s --mode %s", svc->config.name, mode);
 }
 
 void api_judge_drill(const struct state *s, service_id service, struct api_judgement *out)

@@ -114,3 +114,11 @@ TEST_ON(of_two_standbys_the_one_that_is_offered_may_be_behind, struct core *k)
     assert_says(judge(k)->summary, "site-c is ahead of site-b");
     assert_says(judge(k)->way_out, ", then coordctl promote SITE -s app for the site that is ahead");
 }
+
+TEST_ON(no_drill_is_advised_while_one_is_under_way, struct core *k)
+{
+    core_app(k)->schedule.finding_count = 1;
+    assert_says(judge(k)->way_out, "coordctl drill start app");
+    core_app(k)->drill = (struct drill){ .id = 7, .phase = DRILL_AWAY };
+    assert_says(judge(k)->way_out, "fix the finding, then see what drill 7 waits for");
+}
