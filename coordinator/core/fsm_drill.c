@@ -121,7 +121,7 @@ void fsm_drill_operation_began(struct state *s, struct service *svc)
 static void judge_move(const struct state *s, struct service *svc)
 {
     const struct operation *op = &svc->operation;
-    int64_t recovery_ms = operation_recovery_ms(op);
+    int64_t recovery_ms = operation_steps_ms(op);
     bool known;
     uint64_t lost_bytes = promotion_lost_bytes(op, &known);
     uint64_t allowed_bytes = drill_allowed_loss_bytes(svc, op);
@@ -229,13 +229,14 @@ static void wait_for_person(struct state *s, struct service *svc, enum fact why)
     event_add(s, why, (service_id)(svc - s->services), svc->primary, svc->drill.id, "");
 }
 
-/* coord's own first write needs no partner, but the clients of a `sync` service still wait for one. A runbook may have taken the move's place meanwhile. */
+/* coord's own first write needs no partner, but the clients of a `sync` service still wait for one. A runbook may have taken the move's place meanwhile.
+ * The drill ends with its move home, so only the wait on the way out can count. */
 static void judge_wait_for_partner(const struct state *s, struct service *svc)
 {
     const struct operation *op = &svc->operation;
     int64_t closed_ms;
 
-    if (svc->partnerless_move == 0 || !drill_active(&svc->drill))
+    if (svc->partnerless_move == 0 || !drill_active(&svc->drill) || svc->drill.phase == DRILL_RETURNS)
         return;
     for (unsigned i = 0; op->id != svc->partnerless_move && i < INCIDENTS_MAX; i++)
         op = &s->incidents[i];
@@ -252,7 +253,7 @@ static bool has_arrived(const struct service *svc)
     const struct drill *d = &svc->drill;
 
     if (d->phase == DRILL_LEAVES)
-        return d->operation == svc->operation.id && operation_recovery_ms(&svc->operation) >= 0;
+        return d->operation == svc->operation.id && operation_steps_ms(&svc->operation) >= 0;
     return (d->phase == DRILL_AWAY || d->phase == DRILL_RETURNS) && svc->primary == d->away;
 }
 

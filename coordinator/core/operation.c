@@ -226,9 +226,9 @@ int64_t operation_closed_since(const struct operation *op)
     return fence != NULL && fence->state == RUN_DONE && fence->attempt == 1 ? fence->assigned_ms : op->renewed_ms;
 }
 
-int64_t operation_recovery_ms(const struct operation *op)
+int64_t operation_steps_ms(const struct operation *op)
 {
-    int64_t since_ms = operation_closed_since(op), ended_ms = op->partner_ms > since_ms ? op->partner_ms : since_ms;
+    int64_t since_ms = operation_closed_since(op), ended_ms = since_ms;
 
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++) {
         if ((run->step != STEP_CANARY && run->step != STEP_TAKEOVER) || operation_run_is_elsewhere(op, run))
@@ -238,6 +238,13 @@ int64_t operation_recovery_ms(const struct operation *op)
         ended_ms = run->ended_ms > ended_ms ? run->ended_ms : ended_ms;
     }
     return op->new_epoch != 0 && since_ms != 0 ? ended_ms - since_ms : -1;
+}
+
+int64_t operation_recovery_ms(const struct operation *op)
+{
+    int64_t steps_ms = operation_steps_ms(op), waited_ms = op->partner_ms - operation_closed_since(op);
+
+    return steps_ms >= 0 && waited_ms > steps_ms ? waited_ms : steps_ms;
 }
 
 const struct step_run *operation_skipped(const struct operation *op)

@@ -127,7 +127,7 @@ struct operation {
     int64_t detected_ms;               /* when the verdict or the outage that led here began */
     int64_t renewed_ms; /* when the old lease was last extended: until about then the old primary served */
     int64_t started_ms, certified_ms, promoted_ms, ended_ms; /* display times; 0: not yet */
-    int64_t partner_ms; /* when that wait ended, usually after the operation; 0: not yet, or the next move came first */
+    int64_t partner_ms; /* when that wait ended, usually after the operation; 0: that was not seen */
     int64_t followed_ms[FOLLOWED_COUNT];
     char who[WHO_MAX_BYTES];
     char reason[DETAIL_MAX_BYTES]; /* for phrase_quote() */
@@ -198,8 +198,9 @@ bool operation_only_checkpoints(const struct operation *op);
 /* Since when clients could not write, as far as the cluster saw. A failed or lost primary served until about its last renewal, and at most until the verdict. A
  * healthy primary that is moved by hand serves until it is fenced. */
 int64_t operation_closed_since(const struct operation *op);
-/* The time from operation_closed_since() until the first write, all `takeover` steps at the target, and any wait for a partner had ended, as far as they have;
- * it is compared with `objective`. -1: one of these steps has not succeeded. */
+/* The time from operation_closed_since() until the first write and all `takeover` steps at the target had ended. -1: one of these steps has not succeeded. */
+int64_t operation_steps_ms(const struct operation *op);
+/* The same, or until `partner_ms` if that is later. It is compared with `objective`. */
 int64_t operation_recovery_ms(const struct operation *op);
 /* The first step of `takeover` that was skipped at the target, so that nothing shows that the application works. NULL: none. */
 const struct step_run *operation_skipped(const struct operation *op);

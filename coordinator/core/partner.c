@@ -185,15 +185,28 @@ void partner_renewed(struct state *s, struct service *svc)
         on_unconfirmed(s, svc);
 }
 
+/* With broken glass the server waits for no partner. */
+static bool still_waits(const struct service *svc)
+{
+    const struct enforcement *guard = &svc->lease.enforcement;
+    bool reported = svc->lease.renewed_index > guard->known_index; /* by a renewal, and not only assumed at the grant */
+    bool open = svc->glass_index > svc->partnerless_move || (reported && !guard->enforcing);
+
+    return partner_strict(svc) && !svc->partner.in_sync && !open;
+}
+
 /* The move may have ended long before, so its copy among the incidents is updated, too. */
 void partner_follow(struct state *s, struct service *svc)
 {
-    if (svc->partnerless_move == 0 || (partner_strict(svc) && !svc->partner.in_sync))
+    int64_t ended_ms;
+
+    if (svc->partnerless_move == 0 || still_waits(svc))
         return;
+    ended_ms = verdict_accuses_primary(svc) ? 0 : s->now_ms; /* a pause lets nobody write at a failed primary */
     if (svc->operation.id == svc->partnerless_move)
-        svc->operation.partner_ms = s->now_ms;
+        svc->operation.partner_ms = ended_ms;
     for (unsigned i = 0; i < INCIDENTS_MAX; i++)
         if (s->incidents[i].id == svc->partnerless_move)
-            s->incidents[i].partner_ms = s->now_ms;
+            s->incidents[i].partner_ms = ended_ms;
     svc->partnerless_move = 0;
 }

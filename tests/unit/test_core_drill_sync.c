@@ -97,3 +97,36 @@ TEST_ON(a_partner_that_is_lost_during_the_stay_fails_the_drill, struct core *k)
     renew_for(k, PARTNER_PATIENCE + 2, false);
     assert_says(finding(k), "an outage while it ran at site-b");
 }
+
+TEST_ON(the_wait_at_home_counts_for_no_drill_however_long_the_checkpoint_takes, struct core *k)
+{
+    leave(k, STEP_COUNT);
+    get_a_partner_after(k, 1);
+    renew_for(k, SOAK_MS / 1000, true);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    hand_over(k, B, A);
+    finish_but(k, STEP_CHECKPOINT);
+    follow(k, A, B);
+    get_a_partner_after(k, 70);
+    finish(k);
+    assert_int_equal(drill(k)->phase, DRILL_PASSED);
+    assert_int_equal(operation_recovery_ms(core_operation(k)) / 1000, 71);
+}
+
+TEST_ON(broken_glass_ends_the_wait, struct core *k)
+{
+    leave(k, STEP_COUNT);
+    renew_for(k, 10, false);
+    assert_accepted(core_renew(k, false), k);
+    assert_int_equal(core_app(k)->partnerless_move, 0);
+    assert_true(core_pass_in_log(k, 600000));
+    assert_int_equal(operation_recovery_ms(&k->state.incidents[0]) / 1000, 10);
+}
+
+TEST_ON(a_pause_beside_a_failed_primary_does_not, struct core *k)
+{
+    leave(k, STEP_COUNT);
+    fail_beside_a_live_lease(k, B);
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_true(core_app(k)->partnerless_move == 0 && k->state.incidents[0].partner_ms == 0);
+}
