@@ -128,6 +128,7 @@ struct api_judgement {
     enum api_health health;
     char summary[480];
     char way_out[API_WAY_OUT_MAX_BYTES];
+    bool only_a_step; /* it names an open step after the first write, and gives way to other bad news */
 };
 /* Puts "health", "summary" and "way_out", and returns `object`. */
 struct json_t *api_put_judgement(struct json_t *object, struct api_judgement judgement);

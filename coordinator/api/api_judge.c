@@ -24,6 +24,7 @@ void api_say(struct api_judgement *out, enum api_health health, const char *form
     va_list args;
 
     out->health = health;
+    out->only_a_step = false;
     va_start(args, format);
     text_set_list(out->summary, sizeof out->summary, format, args);
     va_end(args);
@@ -413,22 +414,20 @@ static bool lost_after_move(const struct service *svc)
            (verdict_counts_down(&svc->views[svc->primary]) || !lease_live(&svc->lease));
 }
 
-/* A step that follows the first write may stay open for hours. */
-static bool judge_worse_than_a_step(const struct state *s, const struct service *svc,
-                                    const struct api_promises *promises, struct api_judgement *out)
-{
-    if (!operation_only_follows(&svc->operation) ||
-        !(api_judge_rival(s, svc, out) || api_judge_refusal(s, svc, promises, out)))
-        return false;
-    api_qualify_promote(s, svc, out);
-    return true;
-}
-
-static void judge_move(const struct state *s, const struct service *svc, const struct api_promises *promises,
+/* A step that follows the first write may stay open for hours, and must not hide worse news. */
+static void judge_move(const struct state *s, service_id service, const struct api_promises *promises,
                        struct api_judgement *out)
 {
-    if (!judge_worse_than_a_step(s, svc, promises, out))
-        api_judge_operation(s, &svc->operation, out);
+    const struct service *svc = &s->services[service];
+    bool seen_here = promises->glass_broken || promises->serving == SERVING_CLOSED;
+
+    if (operation_only_follows(&svc->operation) &&
+        ((seen_here && judge_promises(s, service, promises, out)) || api_judge_rival(s, svc, out) ||
+         api_judge_refusal(s, svc, promises, out))) {
+        api_qualify_promote(s, svc, out);
+        return;
+    }
+    api_judge_operation(s, &svc->operation, out);
     if (svc->operation.state == OPERATION_PREPARING)
         judge_logins(s, svc, out);
     if (promises->leaderless)
@@ -449,7 +448,7 @@ static void judge_service(const struct state *s, service_id service, const struc
     }
     if (operation_active(&svc->operation) && svc->operation.state != OPERATION_WORKING &&
         !operation_only_checkpoints(&svc->operation) && !lost_after_move(svc) && !api_move_is_doubted(s, svc)) {
-        judge_move(s, svc, promises, out);
+        judge_move(s, service, promises, out);
         return;
     }
     if (svc->primary == SITE_NONE) {

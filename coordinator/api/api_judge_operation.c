@@ -35,6 +35,7 @@ static void judge_wait(const struct state *s, const struct operation *op, struct
 
     plan_wait(s, op, &wait);
     out->health = op->state == OPERATION_PREPARING || operation_only_checkpoints(op) ? API_WARNING : API_CRITICAL;
+    out->only_a_step = operation_only_follows(op);
     if (op->state == OPERATION_PREPARING || operation_only_follows(op))
         text_set(out->summary, sizeof out->summary, "%s takes writes; ",
                  state_site_name(s, op->state == OPERATION_PREPARING ? op->from : op->to));

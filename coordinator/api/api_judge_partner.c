@@ -5,7 +5,6 @@
 
 #include "base/text.h"
 #include "core/partner.h"
-#include "core/rival.h"
 #include "core/standby.h"
 #include "core/verdict.h"
 
@@ -81,9 +80,7 @@ void api_judge_partner(const struct state *s, const struct service *svc, const s
 {
     const char *primary = state_site_name(s, svc->primary);
 
-    if (!lease_live(&svc->lease) || verdict_accuses_primary(svc) ||
-        rival_open_besides(s, svc, svc->primary) != SITE_NONE ||
-        (out->health == API_CRITICAL && !operation_only_follows(&svc->operation)))
+    if (!lease_live(&svc->lease) || verdict_accuses_primary(svc) || (out->health == API_CRITICAL && !out->only_a_step))
         return; /* there is worse news */
     if (promises->leaderless && promises->serving == SERVING_NOT_KNOWN)
         return; /* the standby may have come back since this node last heard of it */

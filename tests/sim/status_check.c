@@ -30,7 +30,7 @@ struct api_judgement status_at(const struct simnode *n, service_id service)
 /* The status of the node that has the best news. */
 static struct api_judgement best_status(const struct world_service *ws)
 {
-    struct api_judgement best = { API_CRITICAL, "no node answers", "" };
+    struct api_judgement best = { .health = API_CRITICAL, .summary = "no node answers" };
 
     for (unsigned i = 0; i < ws->world->options.node_count; i++) {
         const struct simnode *n = ws->world->nodes[i];

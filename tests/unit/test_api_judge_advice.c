@@ -33,10 +33,16 @@ TEST_ON(an_open_step_does_not_hide_a_second_primary, struct core *k)
 
 TEST_ON(an_open_step_does_not_hide_that_the_new_primary_refuses_writes, struct core *k)
 {
+    const struct api_promises refused = { .serving = SERVING_BY_LOG, .refused_ms = 60000 };
+
     core_ready_to_follow(k);
     assert_accepted(core_renew(k, true), k);
-    assert_says(judge_with(k, (struct api_promises){ .serving = SERVING_BY_LOG, .refused_ms = 60000 })->summary,
-                "PostgreSQL of site-b refuses all writes");
+    assert_says(judge_with(k, refused)->summary, "PostgreSQL of site-b refuses all writes");
+    assert_says(judge_with(k, (struct api_promises){ .serving = SERVING_CLOSED })->summary,
+                "site-b has stopped writing");
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    assert_says(judge(k)->summary, "site-b acknowledges nothing");
+    assert_says(judge_with(k, refused)->summary, "PostgreSQL of site-b refuses all writes");
 }
 
 TEST_ON(a_node_without_a_leader_advises_nothing_that_needs_one, struct core *k)
