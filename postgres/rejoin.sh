@@ -471,7 +471,7 @@ find_own_files_in_wal() {
     [ ${#in_wal[@]} = 0 ] || room "$(du -csk "${in_wal[@]}" | tail -1 | cut -f1)" "for ${in_wal[0]}, which a rewind would delete (you can also move it out)"
 }
 
-# move_aside makes the copy last. Until then the originals are in place, and a try that breaks off may be repeated.
+# move_aside gives the copy its final place. Until then the originals are in place, and a try that breaks off may be repeated.
 save_own_files_in_wal() {
     rm -rf "$begun/from_wal"
     find_own_files_in_wal
