@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/bytes.h"
+#include "base/field.h"
 #include "base/text.h"
 #include "config/config.h"
 #include "config/reference.h"
@@ -237,7 +238,9 @@ static int run(const struct node_config *config, const char *path)
 /* 0: it is no number above 0. */
 static uint64_t positive(const char *text)
 {
-    return strlen(text) < 20 && text[strspn(text, "0123456789")] == '\0' ? strtoull(text, NULL, 10) : 0;
+    int64_t number;
+
+    return field_number(FIELD_INT, text, &number) && number > 0 ? (uint64_t)number : 0;
 }
 
 /* An option that is ignored, or an empty shell variable, would make a verb do something else than was meant: `bootstrap --cluster ID` a second cluster, and
