@@ -231,18 +231,19 @@ static void wait_for_person(struct state *s, struct service *svc, enum fact why)
 
 /* coord's own first write needs no partner, but the clients of a `sync` service still wait for one. A runbook may have taken the move's place meanwhile.
  * The drill ends with its move home, so only the wait on the way out can count. */
-static void judge_wait_for_partner(const struct state *s, struct service *svc)
+static void judge_wait_for_partner(struct state *s, struct service *svc)
 {
     const struct operation *op = &svc->operation;
     int64_t closed_ms;
 
     if (svc->partnerless_move == 0 || !drill_active(&svc->drill) || svc->drill.phase == DRILL_RETURNS)
         return;
-    for (unsigned i = 0; op->id != svc->partnerless_move && i < INCIDENTS_MAX; i++)
-        op = &s->incidents[i];
+    if (op->id != svc->partnerless_move)
+        op = state_incident(s, svc->partnerless_move);
+    if (op == NULL || op->drill != svc->drill.id)
+        return;
     closed_ms = s->now_ms - operation_closed_since(op);
-    if (op->id == svc->partnerless_move && op->drill == svc->drill.id && svc->config.objective_ms != 0 &&
-        closed_ms > svc->config.objective_ms)
+    if (svc->config.objective_ms != 0 && closed_ms > svc->config.objective_ms)
         svc->drill.detail = phrase_of(PHRASE_TOO_SLOW, "%s\t%" PRId64 "\t%" PRIu32, state_site_name(s, op->to),
                                       closed_ms, svc->config.objective_ms);
 }

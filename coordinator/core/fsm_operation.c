@@ -414,6 +414,7 @@ void fsm_followed(struct state *s, const struct command *c, struct outcome *o)
     };
     const struct command_followed *in = &c->followed;
     struct service *svc = fsm_service(s, in->service, o);
+    struct operation *kept;
 
     if (svc == NULL)
         return;
@@ -422,8 +423,8 @@ void fsm_followed(struct state *s, const struct command *c, struct outcome *o)
         return;
     }
     svc->operation.followed_ms[in->what] = s->now_ms;
-    for (unsigned i = 0; i < INCIDENTS_MAX; i++)
-        if (s->incidents[i].id == svc->operation.id)
-            s->incidents[i].followed_ms[in->what] = s->now_ms;
+    kept = state_incident(s, svc->operation.id);
+    if (kept != NULL)
+        kept->followed_ms[in->what] = s->now_ms;
     event_add(s, facts[in->what], in->service, svc->operation.to, svc->operation.id, "%s", in->detail);
 }

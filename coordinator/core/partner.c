@@ -198,6 +198,7 @@ static bool still_waits(const struct service *svc)
 /* The move may have ended long before, so its copy among the incidents is updated, too. */
 void partner_follow(struct state *s, struct service *svc)
 {
+    struct operation *kept;
     int64_t ended_ms;
 
     if (svc->partnerless_move == 0 || still_waits(svc))
@@ -205,8 +206,8 @@ void partner_follow(struct state *s, struct service *svc)
     ended_ms = verdict_accuses_primary(svc) ? 0 : s->now_ms; /* a pause lets nobody write at a failed primary */
     if (svc->operation.id == svc->partnerless_move)
         svc->operation.partner_ms = ended_ms;
-    for (unsigned i = 0; i < INCIDENTS_MAX; i++)
-        if (s->incidents[i].id == svc->partnerless_move)
-            s->incidents[i].partner_ms = ended_ms;
+    kept = state_incident(s, svc->partnerless_move);
+    if (kept != NULL)
+        kept->partner_ms = ended_ms;
     svc->partnerless_move = 0;
 }

@@ -359,3 +359,11 @@ bool state_is_sound(const struct state *s)
     }
     return names_are_plain(s) && state_check(s, &err) == STATUS_OK;
 }
+
+struct operation *state_incident(struct state *s, operation_id id)
+{
+    for (unsigned i = 0; i < INCIDENTS_MAX; i++)
+        if (s->incidents[i].id == id)
+            return &s->incidents[i];
+    return NULL;
+}

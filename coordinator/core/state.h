@@ -180,6 +180,8 @@ int state_member_slot(const struct state *s, node_id id); /* -1: none */
 bool state_heard(const struct state *s, node_id node);    /* false for a node that is no member */
 site_id state_site(const struct state *s, const char *name);
 service_id state_service(const struct state *s, const char *name);
+/* The kept copy of an operation that has ended; NULL: there is none. `id` is not 0. */
+struct operation *state_incident(struct state *s, operation_id id);
 const char *state_site_name(const struct state *s, site_id site); /* "none" for SITE_NONE */
 const char *state_node_name(const struct state *s, node_id node); /* "none" for 0 */
 bool state_site_is_primary(const struct state *s, site_id site);  /* of any service */
