@@ -612,7 +612,7 @@ components:
       properties:
         gate: { type: string, description: "its name, as --force wants it" }
         passed: { type: boolean }
-        blocks: { type: boolean, description: "it says no, and does not give way by itself as `hold_down` and `parallel` do" }
+        only_delays: { type: boolean, description: "it gives way by itself, as `hold_down` and `parallel` do" }
         reason: { type: string, description: "with the numbers" }
         override: { type: boolean, description: "--force can override it as things stand" }
     Started:

@@ -207,7 +207,7 @@ static void add_gate(struct json_t *list, const char *name, uint32_t gate, bool 
 
     json_put_text(o, "gate", name);
     json_put_bool(o, "passed", passed);
-    json_put_bool(o, "blocks", !passed && (gate & GATES_THAT_DELAY) == 0);
+    json_put_bool(o, "only_delays", (gate & GATES_THAT_DELAY) != 0);
     json_put_text(o, "reason", reason);
     json_put_bool(o, "override", (gate & overridable) != 0);
     json_append(list, o);

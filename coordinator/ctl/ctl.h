@@ -173,6 +173,7 @@ void ctl_by_hand(const struct ctl *ctl, const struct json_t *operation);
 int ctl_why(const struct ctl *ctl);
 /* Prints whether a failover would start by itself: first each gate that blocks, then the others on one line. */
 void ctl_gates(const struct ctl *ctl, const struct json_t *why);
+bool ctl_gate_blocks(const struct json_t *gate);
 int ctl_plan(const struct ctl *ctl);
 int ctl_promote(const struct ctl *ctl);
 /* Prints an operation's progress until it has ended. */

@@ -82,7 +82,7 @@ static void look_at_gates(struct survey *d, const struct json_t *why)
     const struct json_t *gates = json_look(why, "gates");
 
     for (size_t i = 0; i < json_item_count(gates); i++)
-        if (json_look_bool(json_item(gates, i), "blocks"))
+        if (ctl_gate_blocks(json_item(gates, i)))
             add(d, true, NULL, ctl_word(json_item(gates, i), "reason"), NULL);
 }
 

@@ -355,6 +355,11 @@ int ctl_status(const struct ctl *ctl)
     return look(ctl);
 }
 
+bool ctl_gate_blocks(const struct json_t *gate)
+{
+    return !json_look_bool(gate, "passed") && !json_look_bool(gate, "only_delays");
+}
+
 void ctl_gates(const struct ctl *ctl, const struct json_t *why)
 {
     const struct json_t *gates = json_look(why, "gates");
@@ -364,7 +369,7 @@ void ctl_gates(const struct ctl *ctl, const struct json_t *why)
     const char *separator = "  ok      none of these blocks: ";
 
     for (size_t i = 0; i < count; i++)
-        blocking += json_look_bool(json_item(gates, i), "blocks") ? 1 : 0;
+        blocking += ctl_gate_blocks(json_item(gates, i)) ? 1 : 0;
     if (count == 0)
         return;
     ctl_print(ctl, "\nIf %s is lost, does the service move to %s by itself? ", ctl_word(why, "primary"),
@@ -375,11 +380,11 @@ void ctl_gates(const struct ctl *ctl, const struct json_t *why)
         ctl_print(ctl, "%s%s\n", ctl_paint(ctl, is_ok ? CTL_GREEN : CTL_YELLOW, yes).text,
                   is_ok ? "" : ", but see the status above");
     for (size_t i = 0; i < count; i++)
-        if (json_look_bool(json_item(gates, i), "blocks"))
+        if (ctl_gate_blocks(json_item(gates, i)))
             ctl_print(ctl, "  %s  %-10s  %s\n", ctl_paint(ctl, CTL_RED, "BLOCKS").text,
                       ctl_word(json_item(gates, i), "gate"), ctl_word(json_item(gates, i), "reason"));
     for (size_t i = 0; i < count; i++) {
-        if (json_look_bool(json_item(gates, i), "blocks"))
+        if (ctl_gate_blocks(json_item(gates, i)))
             continue;
         ctl_print(ctl, "%s%s", separator, ctl_word(json_item(gates, i), "gate"));
         separator = ", ";

@@ -19,7 +19,8 @@ static bool gate_has(struct core *k, enum operation_kind kind, enum gate gate, c
 TEST_ON(an_operation_can_be_overridden_only_past_its_point_of_no_return, struct core *k)
 {
     core_ready_to_promote(k);
-    assert_true(gate_has(k, OPERATION_PROMOTE, GATE_OPERATION, "blocks"));
+    assert_false(gate_has(k, OPERATION_PROMOTE, GATE_OPERATION, "passed"));
+    assert_false(gate_has(k, OPERATION_PROMOTE, GATE_OPERATION, "only_delays"));
     assert_false(gate_has(k, OPERATION_PROMOTE, GATE_OPERATION, "override"));
     assert_accepted(core_promote(k, B), k);
     assert_true(gate_has(k, OPERATION_PROMOTE, GATE_OPERATION, "override"));
@@ -33,7 +34,7 @@ TEST_ON(another_services_move_delays_a_failover_and_does_not_block_it, struct co
     other->present = other->lease.enforcement.enforcing = true;
     other->operation = (struct operation){ .id = 1, .state = OPERATION_RUNNING, .service = 1, .started_ms = k->now_ms };
     assert_false(gate_has(k, OPERATION_FAILOVER, GATE_PARALLEL, "passed"));
-    assert_false(gate_has(k, OPERATION_FAILOVER, GATE_PARALLEL, "blocks"));
+    assert_true(gate_has(k, OPERATION_FAILOVER, GATE_PARALLEL, "only_delays"));
 }
 
 TEST_ON(a_gate_that_was_never_asked_is_not_recorded_as_overridden, struct core *k)
