@@ -136,6 +136,23 @@ TEST(hostile_text_stays_text)
     }
 }
 
+TEST(a_change_to_sync_degradable_puts_the_wait_for_a_partner_into_the_report)
+{
+    api_fixture_begin(FIXTURE_READY);
+    change_services("replication: async\n", "replication: sync\n");
+    assert_int_equal(run("switchover", "site-b", "--json", "--timeout", "2s"),
+                     4); /* no standby confirms in that time */
+    (void)snprintf(id, sizeof id, "%d", (int)json_look_int(parsed(), "id", 0));
+    assert_int_equal(run("report", id), 0);
+    assert_says(out, "Replication is sync");
+    assert_null(strstr(out, "was met"));
+    change_services("replication: sync\n", "replication: sync_degradable\n");
+    assert_int_equal(run("report", id, "--json"), 0);
+    assert_false(json_look_bool(parsed(), "lacks_partner"));
+    assert_true(json_look_int(parsed(), "closed_ms", 0) >= 1000);
+    assert_true(json_look_int(parsed(), "recovery_ms", 0) >= 1000);
+}
+
 TEST(the_loss_is_told_first)
 {
     promote(NULL);
@@ -326,6 +343,13 @@ TEST(each_move_of_a_drill_has_the_allowance_that_it_was_judged_by)
               "bytes\":2097152},{\"allowed_bytes\":0}]}");
     assert_says(out, "2MiB");
     assert_null(strstr(out, "1MiB"));
+}
+
+TEST(a_slow_fence_gets_the_advice_of_its_proof)
+{
+    make_page("{\"proof_sooner\":\"a faster "
+              "agent\",\"phases\":{\"fence_ms\":9000},\"operation\":{\"past_no_return\":true,\"new_epoch\":2}}");
+    assert_says(out, "a faster agent");
 }
 
 TEST(what_was_seen_lost_need_not_be_all)
