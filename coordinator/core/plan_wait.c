@@ -152,6 +152,25 @@ static bool is_severing(const struct state *s, const struct operation *op)
     return false;
 }
 
+/* The operation itself is a gate that nobody can force. If there is another, an abort leads to no promotion at that site. */
+static bool can_follow_an_abort(const struct state *s, const struct operation *op, site_id site)
+{
+    return (gates_check(s, op->service, site, OPERATION_PROMOTE, UINT32_MAX, s->now_ms) & ~(1u << GATE_OPERATION)) == 0;
+}
+
+/* `first` if a person could promote it after an abort; else another site; else SITE_NONE. */
+static site_id target_after_abort(const struct state *s, const struct operation *op, site_id first)
+{
+    const struct service_config *config = &s->services[op->service].config;
+
+    if (can_follow_an_abort(s, op, first))
+        return first;
+    for (const struct site_config *site = config->sites; site < config->sites + config->site_count; site++)
+        if (can_follow_an_abort(s, op, site->site))
+            return site->site;
+    return SITE_NONE;
+}
+
 /* vm_pause is mended in the services file, which cannot change now. A pause has ended the partner's term, and only the lost primary could begin a new one. */
 static bool may_be_mended(const struct service *svc, uint32_t no)
 {
@@ -165,7 +184,7 @@ static void wait_for_approval(const struct state *s, const struct operation *op,
 {
     const struct service *svc = &s->services[op->service];
     uint32_t no = gates_check_approval(s, op);
-    site_id best = gates_best_target(s, op->service, s->now_ms);
+    site_id best = target_after_abort(s, op, gates_best_target(s, op->service, s->now_ms));
 
     out->what = phrase_of(PHRASE_WAIT_APPROVAL, "%s", gates_reason(s, op->service, op->to, no, s->now_ms).facts);
     if (no == 0) {
@@ -176,10 +195,27 @@ static void wait_for_approval(const struct state *s, const struct operation *op,
     if (may_be_mended(svc, no))
         text_set(out->way_out, sizeof out->way_out, "mend that, then coordctl approve %" PRIu64 "; or ", op->id);
     text_add(out->way_out, sizeof out->way_out, "coordctl abort %" PRIu64, op->id);
-    /* The proposal itself is a gate that nobody can force. If there is another, the abort would only delay the next proposal. */
-    if ((gates_check(s, op->service, best, OPERATION_PROMOTE, UINT32_MAX, s->now_ms) & ~(1u << GATE_OPERATION)) == 0)
+    if (best != SITE_NONE)
         text_add(out->way_out, sizeof out->way_out, ", then coordctl promote %s -s %s", state_site_name(s, best),
                  svc->config.name);
+}
+
+static void wait_for_partner(const struct state *s, const struct operation *op, struct plan_wait *out)
+{
+    const struct service *svc = &s->services[op->service];
+    site_id to = target_after_abort(s, op, op->to);
+
+    out->what = phrase_of(PHRASE_WAIT_STANDBY, "%s", phrase_of(PHRASE_NO_PARTNER, "").facts);
+    text_set(out->way_out, sizeof out->way_out, "%scoordctl abort %" PRIu64 "; then",
+             service_may_write_unleased(svc) ? "the old primary may still take writes; to keep them: " : "", op->id);
+    if (to != SITE_NONE)
+        text_add(out->way_out, sizeof out->way_out,
+                 ", to accept a loss: coordctl promote %s -s %s --force=gap --reason \"WHY\"", state_site_name(s, to),
+                 svc->config.name);
+    else
+        text_add(out->way_out, sizeof out->way_out,
+                 " start PostgreSQL and coordd at %s or at a standby: none can take over now",
+                 state_site_name(s, op->from));
 }
 
 /* If the old primary's site returns, its node fences it, and the promotion goes on without the writes that were given up for a lost site. Writes without a
@@ -230,12 +266,7 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
         return;
     }
     if (op->state == OPERATION_RUNNING && has_lost_its_partner(svc, op)) {
-        out->what = phrase_of(PHRASE_WAIT_STANDBY, "%s", phrase_of(PHRASE_NO_PARTNER, "").facts);
-        text_set(out->way_out, sizeof out->way_out,
-                 "%scoordctl abort %" PRIu64
-                 "; then, to accept a loss: coordctl promote %s -s %s --force=gap --reason \"WHY\"",
-                 service_may_write_unleased(svc) ? "the old primary may still take writes; to keep them: " : "", op->id,
-                 state_site_name(s, op->to), svc->config.name);
+        wait_for_partner(s, op, out);
         return;
     }
     if (op->state == OPERATION_RUNNING && !promotion_has_proof(svc)) {

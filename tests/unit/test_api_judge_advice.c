@@ -128,3 +128,15 @@ TEST_ON(no_drill_is_advised_while_one_is_under_way, struct core *k)
     core_app(k)->drill = (struct drill){ .id = 7, .phase = DRILL_AWAY };
     assert_says(judge(k)->way_out, "fix the finding, then see what drill 7 waits for");
 }
+
+TEST_ON(without_a_partner_only_a_standby_that_can_take_over_is_offered, struct core *k)
+{
+    core_add_c(k);
+    core_begin_failover(k);
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    assert_says(judge(k)->way_out, "to accept a loss: coordctl promote site-b -s app --force=gap");
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_says(judge(k)->way_out, "to accept a loss: coordctl promote site-c -s app --force=gap");
+    assert_accepted(core_heard(k, NODE_C, false), k);
+    assert_says(judge(k)->way_out, "then start PostgreSQL and coordd at site-a or at a standby");
+}
