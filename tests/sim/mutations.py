@@ -27,6 +27,12 @@ BY_SEEDS = {
     'status_does_not_count_the_voters': Mutant(
         "status says ok although no majority would be left without the primary's site",
         ('coordinator/api/api_majority.c', 'return 2 * left <= voters;', 'return false;')),
+    'status_advises_a_standby_that_cannot_take_over': Mutant(
+        'with too few coordinators for a verdict, status advises a promotion at a site whose own is silent',
+        ('coordinator/api/api_judge.c', 'target != SITE_NONE && (standing_gates(s, service, target, now_ms) & GATES_OF_A_STANDBY) == 0', 'true')),
+    'status_advises_to_abort_for_nothing': Mutant(
+        'status advises to give a proposal up for a promotion that would be refused',
+        ('coordinator/core/plan_wait.c', '& ~(1u << GATE_OPERATION)) == 0', '& 0) == 0')),
     'status_does_not_ask_for_the_lag': Mutant(
         'status says ok although the standby is not ready',
         ('coordinator/api/api_judge.c', '& ~GATES_OF_THE_MOMENT', '& ~GATES_OF_THE_MOMENT & ~(1u << GATE_READY)'),

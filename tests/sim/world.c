@@ -143,6 +143,7 @@ void world_run(struct world *w, int64_t span_us)
         (void)sim_step(w->sim);
         world_check_instant(w);
         world_check_outages(w);
+        world_check_advice(w);
     }
     if (!w->sim->failed)
         sim_run(w->sim, end_us - w->sim->now_us);

@@ -123,7 +123,8 @@ struct world {
     struct command *scratch; /* a command is large */
     int64_t thawed_us;       /* when the last frozen host went on, or will */
     bool faults_last;        /* no fault ends by itself any more, and no rejoin fails by chance */
-    bool changed;            /* some service has `changed` set */
+    int64_t advice_due_us;
+    bool changed; /* some service has `changed` set */
     int64_t outages_checked_us;
     uint64_t outages_term; /* of the leader at that time; 0: there was none */
 
@@ -193,5 +194,7 @@ void world_check_instant(struct world *w);
 
 /* outage_check.c; looks once in a simulated second */
 void world_check_outages(struct world *w);
+/* advice_check.c */
+void world_check_advice(struct world *w);
 
 #endif
