@@ -254,6 +254,17 @@ static const struct record *chosen(struct yaml *y, const struct field *field, st
     return NULL;
 }
 
+static bool has_only_defaults(const struct record *record, const void *at)
+{
+    _Alignas(max_align_t) char defaults[WITH_RECORD_MAX_BYTES] = { 0 };
+
+    for (const struct field *f = record->fields; f < record->fields + record->field_count; f++)
+        if (f->required ||
+            (f->fallback != NULL && field_put_written(f, f->fallback, defaults + f->offset, NULL) != STATUS_OK))
+            return false;
+    return record_equal(record, at, defaults);
+}
+
 /* The mapping must fit the record, and is kept as JSON on one line. */
 static void walk_with(struct yaml *y, const struct field *field, struct fy_node *node, struct place place, char *out)
 {
@@ -276,6 +287,9 @@ static void walk_with(struct yaml *y, const struct field *field, struct fy_node 
     if (y->error_count == mistakes && record->sound != NULL && record->sound(scratch, &err) != STATUS_OK)
         yaml_mistake(y, place, "%s", err.text);
     if (y->error_count > mistakes)
+        return;
+    /* Or writing a default out would count as a change, which begins a step anew. */
+    if (has_only_defaults(record, scratch))
         return;
     record_write(record, scratch, text, sizeof text);
     if (strlen(text) < field->size)

@@ -127,6 +127,18 @@ TEST(a_difference_names_every_path_that_changed_and_no_other)
     free(after);
 }
 
+TEST(a_default_that_is_written_out_is_no_difference)
+{
+    expect_services(
+        "services:\n" PAIR
+        "      - { step: a, action: http, with: {} }\n      - { step: b, action: http, with: { method: GET } }\n"
+        "      - { step: c, action: http, with: { status: 204 } }\n",
+        "");
+    assert_string_equal(services->services[0].takeover[0].with, "");
+    assert_string_equal(services->services[0].takeover[1].with, "");
+    assert_says(services->services[0].takeover[2].with, "204");
+}
+
 /* Of two standbys that are equally fit, the first is promoted. */
 TEST(another_order_is_a_difference)
 {
