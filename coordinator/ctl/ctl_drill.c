@@ -134,10 +134,11 @@ static void look_at_schedule(struct survey *d)
     const struct json_t *schedule = json_look(service_in(d, d->first), "schedule");
     const struct json_t *findings = json_look(schedule, "findings"), *rows = json_look(schedule, "drills");
     const char *service = d->ctl->service;
+    struct ctl_text there = d->ctl->site != NULL ? ctl_format(" --site %s", d->ctl->site) : ctl_format("%s", "");
 
     for (size_t i = 0; json_item_text(findings, i) != NULL; i++)
         add(d, false, "the last check found", json_item_text(findings, i),
-            ctl_format("fix the finding, then coordctl drill start %s --mode check", service).text);
+            ctl_format("fix the finding, then coordctl drill start %s --mode check%s", service, there.text).text);
     for (size_t i = 0; i < json_item_count(rows); i++) {
         const char *mode = ctl_word(json_item(rows, i), "mode");
 

@@ -231,14 +231,18 @@ def a_backup_that_is_being_restored_at_the_standbys_site_is_left_alone(stage: St
 def a_login_that_would_fail_after_a_move_is_told_before_it(stage: Stage) -> None:
     lab = stage.lab
     lab.replicate("sync")
-    for change, words in (("ALTER ROLE replicator NOLOGIN", "is not permitted to log in"),
+    (lab.server("site-a").data_dir / "base/elsewhere").symlink_to("/nowhere")  # only a rewind stumbles over it
+    for change, words in (("SELECT 1", "base/elsewhere is a link"),
+                          ("ALTER ROLE replicator NOLOGIN", "is not permitted to log in"),
                           ("ALTER ROLE replicator LOGIN; REVOKE EXECUTE ON FUNCTION pg_read_binary_file(text) FROM replicator", "may not read files")):
         lab.server("site-a").execute(change, dbname="postgres")
         lab.node("site-a").kill()  # it tries at its start, and then every ten minutes
         lab.node("site-a").start()
         lab.until(lambda: re.search(f"at site-a could not follow {lab.b.address}: .*{words}", lab.node("site-c").ctl_text("status")), 90, "a warning")
     stage.expect("this server could not follow" in stage.ctl_refused("site-c", "switchover", "site-b"), "the switchover is refused")
-    stage.expect("its server could not follow" in stage.ctl_refused("site-c", "drill", "start", "app", "--mode", "check"), "a check drill finds it")
+    found = stage.ctl_refused("site-c", "drill", "start", "app", "--mode", "check", "--site", "site-b")
+    stage.expect("its server could not follow" in found, "a check drill finds it")
+    stage.expect("drill start app --mode check --site site-b" in found, "and is to be repeated at the same site")
 
 
 @scenario(suite="on-call", profile="region", restarts=True, rejoins=True)  # its lease outlasts the restore
