@@ -64,7 +64,7 @@ static int set_up(void **state)
     char url[40];
 
     (void)state;
-    applied.service_end = 0;
+    state_init(&applied);
     recorded.told.outage = written_count = 0;
     deposed = false;
     script_server_start(&chat, &loop, NULL);
@@ -210,4 +210,31 @@ TEST(the_first_failure_of_each_outage_raises_an_alarm)
         assert_false(recorded.taken);
         assert_int_equal(written_count, outage);
     }
+}
+
+/* The last move took 20 s until the first write, and its checkpoint seven minutes. This one has begun both. */
+TEST(the_expected_end_leaves_the_checkpoint_out)
+{
+    struct service *svc = &applied.services[0];
+    struct operation *last = &applied.incidents[0];
+
+    chat.answer = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
+    chat.answer_bytes = strlen(chat.answer);
+    add_lost_service("chat");
+    text_set(svc->config.notify[0].text, sizeof svc->config.notify[0].text, "back at {eta}");
+    applied.members[0] = (struct member){ .id = 1, .heard = true };
+    svc->views[0].executor = 1;
+    svc->operation =
+        (struct operation){ .id = 2,
+                            .state = OPERATION_PROMOTED,
+                            .run_count = 2,
+                            .runs = { { .step = STEP_CANARY, .name = "canary", .state = RUN_PENDING },
+                                      { .step = STEP_CHECKPOINT, .name = "checkpoint", .state = RUN_PENDING } } };
+    *last = svc->operation;
+    last->runs[0].state = last->runs[1].state = RUN_DONE;
+    last->runs[0].ended_ms = 20000;
+    last->runs[1].ended_ms = 420000;
+    applied.incident_count = 1;
+    await_record(1);
+    assert_says(chat.received, "back at 1970-01-01 00:01 UTC");
 }

@@ -81,6 +81,9 @@ TEST(a_report_does_not_take_what_is_forgotten_for_what_never_happened)
                    (int)json_look_int(json_item(json_look(parsed(), "incidents"), 0), "id", 0));
     assert_int_equal(run("report", drill), 0);
     assert_null(strstr(out, "The cluster no longer has"));
+    assert_int_equal(run("report", drill, "--json"), 0);
+    assert_int_equal(json_look_int(json_item(json_look(parsed(), "moves"), 0), "allowed_bytes", -1),
+                     0); /* a switchover */
     assert_int_equal(run("drill", "stop"), 0);
     assert_int_equal(run("pause"), 0);
     assert_int_equal(run("report", move), 0);
