@@ -283,10 +283,15 @@ void api_judge_in_recovery(const struct state *s, const struct service *svc, str
                     : "only if it has all the writes: no lease is enforced, so it takes new ones at once",
                 svc->config.name);
     for (const struct site_config *at = svc->config.sites; at < svc->config.sites + svc->config.site_count; at++)
-        if (rival_may_be_newer(s, svc, at->site))
+        if (rival_may_be_newer(s, svc, at->site)) {
+            bool answers =
+                service_site_heard(s, svc, at->site) && service_own_opinion(s, svc, at->site)->word == OPINION_UP;
+
             api_way_out(out,
-                        "coordctl promote %s -s %s: that server has been promoted since, and may have newer writes",
-                        state_site_name(s, at->site), svc->config.name);
+                        "%scoordctl promote %s -s %s: that server has been promoted since, and may have newer writes",
+                        answers ? "" : "once its PostgreSQL and coordd answer, ", state_site_name(s, at->site),
+                        svc->config.name);
+        }
 }
 
 void api_judge_glass(const struct state *s, const struct service *svc, const struct api_promises *promises,

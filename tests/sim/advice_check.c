@@ -28,6 +28,8 @@ static uint32_t unmentioned_gates(const struct state *s, service_id service, con
         no &= ~(1u << GATE_OPERATION);
     if (advises(said, "coordctl arm"))
         no &= ~(1u << GATE_ARMED);
+    if (advises(said, "once its PostgreSQL and coordd answer"))
+        no &= ~(1u << GATE_TARGET | 1u << GATE_STANDBY);
     return no;
 }
 

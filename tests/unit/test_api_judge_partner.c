@@ -443,6 +443,9 @@ TEST_ON(a_server_on_a_later_timeline_is_not_called_old, struct core *k)
     assert_says(judge(k)->summary, "may have newer writes");
     assert_accepted(core_expire(k) && core_opinion(k, NODE_A, A, OPINION_UP, ROLE_STANDBY, 0), k);
     assert_says(judge(k)->way_out, "coordctl promote site-b -s app: that server has been promoted since");
+    assert_null(strstr(judge(k)->way_out, "once its"));
+    own->word = OPINION_FAILED;
+    assert_says(judge(k)->way_out, "once its PostgreSQL and coordd answer, coordctl promote site-b");
 }
 
 TEST_ON(a_standby_without_a_member_is_not_told_to_start_one, struct core *k)
