@@ -152,10 +152,13 @@ static bool is_severing(const struct state *s, const struct operation *op)
     return false;
 }
 
-/* The operation itself is a gate that nobody can force. If there is another, an abort leads to no promotion at that site. */
+/* The operation itself is a gate that nobody can force. If there is another, an abort leads to no promotion at that site.
+ * An old primary could be forced, but it lacks every write since it was replaced, so it is never offered. */
 static bool can_follow_an_abort(const struct state *s, const struct operation *op, site_id site)
 {
-    return (gates_check(s, op->service, site, OPERATION_PROMOTE, UINT32_MAX, s->now_ms) & ~(1u << GATE_OPERATION)) == 0;
+    const uint32_t forced = ~(1u << GATE_STANDBY);
+
+    return (gates_check(s, op->service, site, OPERATION_PROMOTE, forced, s->now_ms) & ~(1u << GATE_OPERATION)) == 0;
 }
 
 /* `first` if a person could promote it after an abort; else another site; else SITE_NONE. */

@@ -140,3 +140,12 @@ TEST_ON(without_a_partner_only_a_standby_that_can_take_over_is_offered, struct c
     assert_accepted(core_heard(k, NODE_C, false), k);
     assert_says(judge(k)->way_out, "then start PostgreSQL and coordd at site-a or at a standby");
 }
+
+TEST_ON(an_old_primary_is_not_offered_in_place_of_a_lost_standby, struct core *k)
+{
+    core_add_c(k);
+    core_begin_failover(k);
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    assert_accepted(core_heard(k, NODE_B, false) && core_opinion(k, NODE_C, C, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_says(judge(k)->way_out, "none can take over now");
+}
