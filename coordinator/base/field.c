@@ -369,3 +369,10 @@ void record_write(const struct record *record, const void *at, char *out, size_t
     out[used++] = '}';
     out[used] = '\0';
 }
+
+void record_put_defaults(const struct record *record, void *at)
+{
+    for (const struct field *f = record->fields; f < record->fields + record->field_count; f++)
+        if (f->fallback != NULL)
+            ASSERT(field_put_written(f, f->fallback, (char *)at + f->offset, NULL) == STATUS_OK);
+}

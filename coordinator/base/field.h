@@ -121,6 +121,8 @@ enum status field_put_number(const struct field *field, int64_t value, const cha
                              struct error *err);
 /* The same for any single value, given as a file would write it: "5m", "true", "auto". */
 enum status field_put_written(const struct field *field, const char *text, void *at, struct error *err);
+/* Gives each single value that has a fallback that value. */
+void record_put_defaults(const struct record *record, void *at);
 /* Compares member by member, ignoring padding and the bytes after the end of a text. */
 bool record_equal(const struct record *record, const void *a, const void *b);
 /* A record of single values and lists of text as one line of JSON, every number written out. `out` must have room for six times its texts. */

@@ -255,9 +255,7 @@ static void add_default_steps(struct service_config *c)
 
         if ((*action)->default_step == NULL)
             continue;
-        for (const struct field *f = record->fields; f < record->fields + record->field_count; f++)
-            if (f->fallback != NULL)
-                ASSERT(field_put_written(f, f->fallback, (char *)step + f->offset, NULL) == STATUS_OK);
+        record_put_defaults(record, step);
         text_set(step->name, sizeof step->name, "%s", (*action)->default_step);
         text_set(step->action, sizeof step->action, "%s", (*action)->with->name);
         c->takeover_count++;

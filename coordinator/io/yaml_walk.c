@@ -259,9 +259,9 @@ static bool has_only_defaults(const struct record *record, const void *at)
     _Alignas(max_align_t) char defaults[WITH_RECORD_MAX_BYTES] = { 0 };
 
     for (const struct field *f = record->fields; f < record->fields + record->field_count; f++)
-        if (f->required ||
-            (f->fallback != NULL && field_put_written(f, f->fallback, defaults + f->offset, NULL) != STATUS_OK))
+        if (f->required)
             return false;
+    record_put_defaults(record, defaults);
     return record_equal(record, at, defaults);
 }
 
