@@ -212,7 +212,7 @@ TEST(the_first_failure_of_each_outage_raises_an_alarm)
     }
 }
 
-/* The last move took 20 s until the first write, and its checkpoint seven minutes. This one has begun both. */
+/* The last move took 20 s until the first write, and its checkpoint seven minutes. This one has both before it. */
 TEST(the_expected_end_leaves_the_checkpoint_out)
 {
     struct service *svc = &applied.services[0];

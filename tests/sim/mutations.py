@@ -33,6 +33,12 @@ BY_SEEDS = {
     'status_advises_to_abort_for_nothing': Mutant(
         'status advises to give a proposal up for a promotion that would be refused',
         ('coordinator/core/plan_wait.c', '& ~(1u << GATE_OPERATION)) == 0', '& 0) == 0')),
+    'status_advises_an_abort_too_late': Mutant(
+        'status advises an abort after the point of no return',
+        ('coordinator/core/plan_wait.c', '"coordctl promote SITE -s %s --force=operation', '"coordctl abort, or coordctl promote SITE -s %s --force=operation')),
+    'status_hides_a_rival': Mutant(
+        'status is not critical although another site takes writes without a lease',
+        ('coordinator/api/api_judge_lease.c', 'site_id site = worst_rival(s, svc);', 'site_id site = SITE_NONE;')),
     'status_does_not_ask_for_the_lag': Mutant(
         'status says ok although the standby is not ready',
         ('coordinator/api/api_judge.c', '& ~GATES_OF_THE_MOMENT', '& ~GATES_OF_THE_MOMENT & ~(1u << GATE_READY)'),
