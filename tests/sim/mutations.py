@@ -35,7 +35,10 @@ BY_SEEDS = {
         ('coordinator/core/plan_wait.c', '& ~(1u << GATE_OPERATION)) == 0', '& 0) == 0')),
     'status_advises_an_abort_too_late': Mutant(
         'status advises an abort after the point of no return',
-        ('coordinator/core/plan_wait.c', '"coordctl promote SITE -s %s --force=operation', '"coordctl abort, or coordctl promote SITE -s %s --force=operation')),
+        ('coordinator/core/plan_wait.c', 'switch (step->way) {', 'switch (step->way == PLAN_WAY_ELSEWHERE ? PLAN_WAY_ABORT : step->way) {')),
+    'status_advises_to_skip_the_promotion': Mutant(
+        'status advises to skip a safety step',
+        ('coordinator/core/plan_wait.c', 'switch (step->way) {', 'switch (step->way == PLAN_WAY_ELSEWHERE ? PLAN_WAY_SKIP : step->way) {')),
     'status_hides_a_rival': Mutant(
         'status is not critical although another site takes writes without a lease',
         ('coordinator/api/api_judge_lease.c', 'site_id site = worst_rival(s, svc);', 'site_id site = SITE_NONE;')),
