@@ -376,6 +376,65 @@ static void check_uniqueness(const struct reading *r, const struct service_confi
     }
 }
 
+/* Place 0 is `switch_off_program`; those of `switch_off_else` follow. */
+static const char *agent_at(const struct site_config *site, unsigned place)
+{
+    return place == 0 ? site->switch_off_program : site->switch_off_else[place - 1];
+}
+
+static bool has_agent(const struct site_config *site, const char *name, unsigned from, unsigned end)
+{
+    for (unsigned place = from; place < end; place++)
+        if (text_equal(agent_at(site, place), name))
+            return true;
+    return false;
+}
+
+/* A site whose nodes run the agents for both `a` of service `of_a` and `b` of `of_b`; SITE_NONE: there is none. */
+static site_id runs_both(const struct service_config *of_a, site_id a, const struct service_config *of_b, site_id b)
+{
+    for (const struct site_config *at = of_a->sites; a != b && at < of_a->sites + of_a->site_count; at++)
+        if (at->site != a && at->site != b && service_config_site(of_b, at->site) != NULL)
+            return at->site;
+    return SITE_NONE;
+}
+
+/* An agent is not told the site, so at one node a name means one machine. With two sites, each node's file may give the same name to the other's machine. */
+static void check_agent(const struct reading *r, const struct service_config *mine, const struct site_config *site,
+                        const char *name)
+{
+    for (const struct service_config *theirs = r->config->services; theirs <= mine; theirs++)
+        for (const struct site_config *other = theirs->sites;
+             other < theirs->sites + theirs->site_count && other != site; other++) {
+            site_id at = has_agent(other, name, 0, 1u + other->switch_off_else_count)
+                             ? runs_both(mine, site->site, theirs, other->site)
+                             : SITE_NONE;
+
+            if (at == SITE_NONE)
+                continue;
+            yaml_error(r->y, name,
+                       "agent '%s' is also for %s of service '%s', so %s would switch the wrong machine off: give each "
+                       "its own name",
+                       name, site_name(r, other->site), theirs->name, site_name(r, at));
+            return;
+        }
+}
+
+/* The machine counts as off when all agents of `switch_off_else` say so. If one stands in place of another, the machine runs on its second supply. */
+static void check_agents(const struct reading *r, const struct service_config *c)
+{
+    for (const struct site_config *site = c->sites; site < c->sites + c->site_count; site++)
+        for (unsigned place = 0; site->switch_off_program[0] != '\0' && place <= site->switch_off_else_count; place++) {
+            const char *name = agent_at(site, place);
+
+            if (has_agent(site, name, 1, place))
+                yaml_error(r->y, name, "agent '%s' stands twice in switch_off_else: name each outlet of the machine",
+                           name);
+            else
+                check_agent(r, c, site, name);
+        }
+}
+
 void services_read(struct services_config *out, struct yaml *y, const struct services_context *context)
 {
     struct reading r = { .y = y, .context = context, .config = out };
@@ -396,6 +455,7 @@ void services_read(struct services_config *out, struct yaml *y, const struct ser
         check_notify(&r, c);
         check_timing(&r, c);
         check_uniqueness(&r, c);
+        check_agents(&r, c);
     }
     services_check_targets(out, y);
 }

@@ -192,6 +192,33 @@ TEST(sites_must_exist_differ_and_hold_the_primary)
                     "10:15: this site has switch_off_else, and no switch_off_program to try first\n");
 }
 
+#define OFF(name) "        switch_off_program: " name "\n"
+#define OUTLETS(names) OFF("board") "        switch_off_else: [ " names " ]\n"
+
+TEST(an_outlet_that_stands_twice_would_leave_the_other_supply_on)
+{
+    expect_services("services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", OUTLETS("pdu1, pdu1"))
+                        SITE("site-b", "10.0.0.2", OUTLETS("pdu1, pdu2")),
+                    "11:34: agent 'pdu1' stands twice in switch_off_else: name each outlet of the machine\n");
+}
+
+TEST(at_one_node_an_agents_name_means_one_sites_machine)
+{
+    expect_services("services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", OFF("off"))
+                        SITE("site-b", "10.0.0.2", OFF("off")) SERVICE("web", "") SITE("site-a", "10.0.0.3", OFF("off"))
+                            SITE("site-b", "10.0.0.4", OFF("off")),
+                    "");
+    expect_services("services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", OUTLETS("pdu"))
+                        SITE("site-b", "10.0.0.2", OFF("pdu")) SITE("site-c", "10.0.0.3", ""),
+                    "15:29: agent 'pdu' is also for site-a of service 'app', so site-c would switch the wrong machine "
+                    "off: give each its own name\n");
+    expect_services("services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", "")
+                        SITE("site-b", "10.0.0.2", OFF("off")) SERVICE("web", "") SITE("site-a", "10.0.0.3", "")
+                            SITE("site-c", "10.0.0.4", OFF("off")),
+                    "25:29: agent 'off' is also for site-b of service 'app', so site-a would switch the wrong machine "
+                    "off: give each its own name\n");
+}
+
 TEST(one_server_belongs_to_one_site_of_one_service_and_one_name_too)
 {
     expect_services(
