@@ -524,8 +524,12 @@ const char *plan_switch_off_objection(const struct state *s, const struct operat
 
 const char *plan_watchdog_objection(const struct state *s, const struct operation *op, bool knows_leader)
 {
+    const struct service *svc = &s->services[op->service];
+
     if (!knows_leader)
         return "no leader is known, so this node cannot tell whether the machine must still be reset";
+    if (certificate_any(&svc->proof, &svc->lease, NULL))
+        return "the machine must stay on now: its server is fenced already";
     return switches_off(s, op) == 0
                ? "the machine must stay on now: another service needs it, or no standby can take over"
                : NULL;

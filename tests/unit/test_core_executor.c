@@ -196,6 +196,7 @@ TEST_ON(a_severed_third_site_is_reason_enough_for_the_watchdog, struct core *k)
     stand_in(k, B);
     assert_accepted(core_step(k, STEP_SEVER, C), k);
     core_operation(k)->certified_ms = 0;
+    certificate_void_all(&core_app(k)->proof);
     assert_null(plan_watchdog_objection(&k->state, core_operation(k), true));
 }
 

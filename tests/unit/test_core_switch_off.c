@@ -556,7 +556,9 @@ TEST_ON(the_watchdog_gets_no_order_that_has_become_wrong_since_it_was_assigned, 
     assert_null(plan_watchdog_objection(&k->state, core_operation(k), true));
     assert_says(plan_watchdog_objection(&k->state, core_operation(k), false), "no leader is known");
     assert_accepted(core_heard(k, NODE_B, false), k);
-    assert_says(plan_watchdog_objection(&k->state, core_operation(k), true), "must stay on");
+    assert_says(plan_watchdog_objection(&k->state, core_operation(k), true), "no standby can take over");
+    assert_accepted(core_heard(k, NODE_B, true) && core_step(k, STEP_FENCE, A), k);
+    assert_says(plan_watchdog_objection(&k->state, core_operation(k), true), "fenced already");
 }
 
 TEST_ON(a_machine_is_reset_once_and_only_when_nothing_else_is_left, struct core *k)
