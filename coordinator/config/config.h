@@ -29,8 +29,14 @@ struct config_tls {
     char certificate[CONFIG_PATH_MAX_BYTES];
     char key[CONFIG_PATH_MAX_BYTES];
     char authority[CONFIG_PATH_MAX_BYTES];
-    char postgres_authority[CONFIG_PATH_MAX_BYTES]; /* "": authority */
+    char postgres_authority[CONFIG_PATH_MAX_BYTES]; /* may be empty: see config_postgres_authority() */
 };
+
+/* The file with the authorities of PostgreSQL's certificates. */
+static inline const char *config_postgres_authority(const struct config_tls *tls)
+{
+    return tls->postgres_authority[0] != '\0' ? tls->postgres_authority : tls->authority;
+}
 
 struct node_config {
     char node[NAME_MAX_BYTES];

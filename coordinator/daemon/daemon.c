@@ -373,14 +373,12 @@ static void start_timers(struct daemon *d)
 
 static enum status create_rooms(struct daemon *d, const char *supervise_path, struct error *err)
 {
-    const struct config_tls *tls = &d->config->tls;
     struct step_env exec = daemon_step_env(d, supervise_path);
     struct prober_config prober = { .loop = &d->loop,
                                     .resolver = d->resolver,
                                     .allowed = &d->config->allowed,
                                     .self = d->config->id,
-                                    .postgres_authority =
-                                        tls->postgres_authority[0] != '\0' ? tls->postgres_authority : tls->authority,
+                                    .postgres_authority = config_postgres_authority(&d->config->tls),
                                     .ctx = d,
                                     .state = daemon_state,
                                     .on_opinion = on_opinion,

@@ -404,7 +404,6 @@ static struct rejoiner *rejoiner_of(struct daemon_guard *guard, const struct chi
 {
     struct daemon *d = guard->daemon;
     const struct local_server *local = guard->local;
-    const struct config_tls *tls = &d->config->tls;
     struct allowed_lack lack;
     struct rejoiner_config config = { .loop = &d->loop,
                                       .resolver = d->resolver,
@@ -415,8 +414,7 @@ static struct rejoiner *rejoiner_of(struct daemon_guard *guard, const struct chi
                                       .bin_dir = local->bin_dir,
                                       .local = local->conninfo,
                                       .stream = local->rejoin,
-                                      .authority =
-                                          tls->postgres_authority[0] != '\0' ? tls->postgres_authority : tls->authority,
+                                      .authority = config_postgres_authority(&d->config->tls),
                                       .start = allowed_program(&d->config->allowed, local->start, &lack),
                                       .ctx = guard,
                                       .looked = on_looked_for_old,

@@ -294,13 +294,6 @@ static bool is_set(char *const *env, const char *variable)
     return false;
 }
 
-static char *copy_of(const char *word)
-{
-    char *copy = memory_text(word);
-
-    return copy;
-}
-
 /* The request's variables, and of coordd's own only those that every program may know: the others may hold secrets. */
 static void env_build(const char *const *variables, char *env[CHILD_ENV_MAX + INHERITED_MAX + 1])
 {
@@ -309,12 +302,12 @@ static void env_build(const char *const *variables, char *env[CHILD_ENV_MAX + IN
 
     for (size_t i = 0; variables != NULL && variables[i] != NULL; i++) {
         ASSERT(i < CHILD_ENV_MAX && strchr(variables[i], '=') != NULL);
-        env[used++] = copy_of(variables[i]);
+        env[used++] = memory_text(variables[i]);
     }
     for (size_t i = 0; i < INHERITED_MAX; i++)
         for (char **own = environ; own != NULL && *own != NULL; own++)
             if (strncmp(*own, inherited[i], strlen(inherited[i])) == 0 && !is_set(env, *own))
-                env[used++] = copy_of(*own);
+                env[used++] = memory_text(*own);
 }
 
 /* A real pipe. UV_CREATE_PIPE makes a socket, and a script could not open that as /dev/stderr. The caller closes `theirs`. */
@@ -363,13 +356,13 @@ static void args_build(const struct child_config *config, const struct child_req
 
     (void)snprintf(deadline, sizeof deadline, "%" PRId64, request->t0_us + (int64_t)request->deadline_ms * 1000);
     (void)snprintf(grace, sizeof grace, "%" PRIu32, config->grace_ms);
-    *next++ = copy_of(config->supervise_path);
+    *next++ = memory_text(config->supervise_path);
     if (config->spares_daemons)
-        *next++ = copy_of("--spare-daemons");
-    *next++ = copy_of(deadline);
-    *next++ = copy_of(grace);
+        *next++ = memory_text("--spare-daemons");
+    *next++ = memory_text(deadline);
+    *next++ = memory_text(grace);
     for (size_t i = 0; request->argv[i] != NULL; i++)
-        *next++ = copy_of(request->argv[i]);
+        *next++ = memory_text(request->argv[i]);
 }
 
 static void pipes_start(struct child *c)
@@ -399,7 +392,7 @@ static struct child *child_new(uv_loop_t *loop, const struct child_config *confi
     if (request->argv[0] != NULL)
         (void)text_copy(c->program, sizeof c->program, request->argv[0]);
     if (request->stdin_text != NULL) {
-        c->stdin_text = copy_of(request->stdin_text);
+        c->stdin_text = memory_text(request->stdin_text);
         c->stdin_bytes = strlen(c->stdin_text);
     }
     ASSERT(uv_timer_init(loop, &c->timer) == 0);
