@@ -362,6 +362,8 @@ enum status tls_context_reload(struct tls_context *c, struct error *err)
     } else if (is_in_date(&c->validity) && !is_in_date(&next.validity)) {
         error_set(err, STATUS_INVALID, "certificate %s has expired or is not valid yet, or its authority has expired",
                   c->paths[FILE_CERTIFICATE]);
+        /* Stay stale: the new files may become valid, and the old ones may come back with their old stamps. */
+        memset(c->stamps, 0, sizeof c->stamps);
     } else {
         context_close(c);
         *c = next;

@@ -468,6 +468,34 @@ TEST(a_certificate_that_is_out_of_date_replaces_only_another_such)
     tls_context_destroy(expired);
 }
 
+static void link_to(const char *name)
+{
+    static const char *const endings[] = { "crt", "key" };
+
+    for (unsigned i = 0; i < 2; i++) {
+        char target[40];
+
+        (void)snprintf(target, sizeof target, "%s.%s", name, endings[i]);
+        (void)unlink(tls_fixture_path("link", endings[i]));
+        assert_int_equal(symlink(target, tls_fixture_path("link", endings[i])), 0);
+    }
+}
+
+TEST(the_return_to_the_old_files_is_noticed_although_they_are_unchanged)
+{
+    struct error err = ERROR_NONE;
+    tls_fixture_issue("old", "ca", "coord:node:7", -60, DAY_S);
+    tls_fixture_issue("early", "ca", "coord:node:7", DAY_S, 2 * DAY_S);
+    link_to("old");
+    struct tls_context *c = tls_fixture_context("link", "ca");
+
+    link_to("early");
+    assert_int_equal(tls_context_reload(c, &err), STATUS_INVALID);
+    link_to("old");
+    assert_true(tls_context_stale(c));
+    tls_context_destroy(c);
+}
+
 TEST(identities_have_one_spelling)
 {
     static const char *const bad[] = { "",
