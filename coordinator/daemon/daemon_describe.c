@@ -189,6 +189,11 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
         text_set(out, capacity_bytes,
                  "%s would not start again: %s has a mistake or cannot be read (event=node_file_broken in its log)",
                  daemon_name(d), d->config->allowed.file);
+    else if (d->tls_error[0] != '\0')
+        text_set(out, capacity_bytes,
+                 "%s would not work after a restart: its new certificate cannot be used (event=certificates_not_read "
+                 "in its log)",
+                 daemon_name(d));
     else if (restart != NULL)
         text_set(out, capacity_bytes, "after a restart, %s could not probe %s: %s", daemon_name(d), name, restart);
     else if (guard != NULL && guard->remark[0] != '\0')

@@ -159,6 +159,27 @@ TEST(only_a_synchronous_primary_warns_that_it_could_not_drop_its_standby)
     assert_true(sync_primary && !standby && !async_primary);
 }
 
+TEST(a_certificate_that_cannot_be_read_is_a_remark_on_each_service_and_so_raises_an_alert)
+{
+    static struct node_config config = { .node = "a1", .site = "site-a" };
+    static struct state s = { .sites = { { .name = "site-a" } } };
+    static struct rnode raft = { .guard.config = { .raft = &raft.raft, .now_us = now_us } };
+    static struct daemon d = { .config = &config,
+                               .tls_error = "half a key",
+                               .node = {
+                                   .config.site = "site-a", .state = &s, .rnode = &raft, .ports.now_us = now_us } };
+    struct api_promises seen = { .remark = "" };
+    bool closed = false;
+
+    assert_int_equal(uv_loop_init(&d.loop), 0);
+    d.prober = prober_create(&(struct prober_config){ .loop = &d.loop, .state = state_of, .ctx = &d });
+    daemon_describe(&d).promises(&d, 0, &seen);
+    prober_close(d.prober, set_flag, &closed);
+    (void)uv_run(&d.loop, UV_RUN_DEFAULT);
+    assert_true(closed && uv_loop_close(&d.loop) == 0);
+    assert_says(seen.remark, "a1 would not work after a restart");
+}
+
 TEST(the_primary_is_not_blamed_for_a_leader_that_is_lost)
 {
     static struct state s = { .services[0].lease.state = LEASE_LIVE };
