@@ -32,14 +32,17 @@ groups:
           summary: "{{ $labels.service }}: a failover would start, but status has a warning, and it may not work"
           action: "coordctl status {{ $labels.service }}"
       - alert: CoordOperationWaits
-        expr: max by (service) (coord_operation_active) == 1
+        expr: max by (service) (coord_operation_active unless on (instance) coord_leader_known == 0) == 1
         for: 5m
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.service }}: a failover or promotion does not come to its end"
           action: "coordctl status {{ $labels.service }} says what it waits for, and the way out"
+      # The count is the cluster's. A node that restarts or joins reports a lower one until it has caught up, which increase() would take for new moves.
       - alert: CoordMoved
-        expr: max(increase(coord_operations_ended_total[10m])) > 0
+        expr: >
+          max(coord_operations_ended_total unless on (instance) coord_leader_known == 0)
+          > min_over_time(max(coord_operations_ended_total unless on (instance) coord_leader_known == 0)[10m:1m])
         labels: { severity: ticket }
         annotations:
           summary: "a move, a drill or a runbook has ended"

@@ -25,6 +25,7 @@ tests:
       - { eval_time: 25m, alertname: CoordStandbyLags }
       - { eval_time: 25m, alertname: CoordNodeSilent }
       - { eval_time: 25m, alertname: CoordMoved }
+      - { eval_time: 25m, alertname: CoordOperationWaits }
 
   - name: a node that was cut off while the service was in shadow hides no page
     interval: 1m
@@ -52,6 +53,16 @@ tests:
       - { series: 'coord_standby_ready{service="app",site="site-b",instance="a"}', values: '1x30' }
       - { series: 'coord_node_heard{node="a1",instance="cut-off"}', values: '0x30' }
       - { series: 'coord_leads{instance="cut-off"}', values: '0x30' }
+      - { series: 'coord_operation_active{service="app",instance="a"}', values: '1 0x30' }
+      - { series: 'coord_operation_active{service="app",instance="cut-off"}', values: '1x30' }
+    alert_rule_test: *nobody
+
+  - name: a node that restarts and catches up has moved nothing
+    interval: 1m
+    input_series:
+      - { series: 'coord_leader_known{instance="a"}', values: '1x30' }
+      - { series: 'coord_operations_ended_total{instance="a"}', values: '3x30' }
+      - { series: 'coord_operations_ended_total{instance="b"}', values: '3x19 2 3x10' }
     alert_rule_test: *nobody
 
   - name: a lockout or a forgotten pause is told before the next failure, not by it
@@ -93,6 +104,8 @@ tests:
       - { series: 'coord_service_health{service="web",instance="a"}', values: '0 2x30' }
       - { series: 'coord_operation_active{service="web",instance="a"}', values: '0 1x30' }
       - { series: 'coord_operations_ended_total{instance="a"}', values: '0 0 1x30' }
+      - { series: 'coord_operations_ended_total{instance="left-out-by-a-recovery"}', values: '9x30' }
+      - { series: 'coord_leader_known{instance="left-out-by-a-recovery"}', values: '0x30' }
     alert_rule_test:
       - eval_time: 8m
         alertname: CoordServiceCritical
