@@ -11,11 +11,10 @@
 #include "base/text.h"
 #include "core/operation.h"
 
-#define VARIABLES_OF_OURS 5
 #define WHOLE_PATH_MAX_BYTES 40 /* a longer path would take the room of the program's reason */
 
 _Static_assert(CHILD_ARGS_MAX >= ALLOWED_WORDS_MAX, "every word of a program fits");
-_Static_assert(CHILD_ENV_MAX >= VARIABLES_OF_OURS + ALLOWED_WORDS_MAX, "every variable fits");
+_Static_assert(CHILD_ENV_MAX >= DEPLOY_VARIABLES_OF_OURS + ALLOWED_WORDS_MAX, "every variable fits");
 
 struct deploy_command {
     char path[ALLOWED_WORD_MAX_BYTES]; /* of the program, for messages; without its folders if it is long */
@@ -67,16 +66,30 @@ static void name_program(struct deploy_command *d, const char *path)
     text_set(d->path, sizeof d->path, "%s%s", file != NULL ? TEXT_CUT : "", file != NULL ? file : path);
 }
 
+void deploy_environment_fill(struct deploy_environment *out, const struct allowed_program *program,
+                             const struct deploy_request *request)
+{
+    *out = (struct deploy_environment){ .variables = { out->service, out->site, out->epoch, out->operation,
+                                                       out->argument } };
+    for (uint32_t i = 0; i < program->variable_count; i++)
+        out->variables[DEPLOY_VARIABLES_OF_OURS + i] = program->environment[i];
+    (void)snprintf(out->service, sizeof out->service, "COORD_SERVICE=%s", request->service);
+    (void)snprintf(out->site, sizeof out->site, "COORD_SITE=%s", request->site);
+    (void)snprintf(out->epoch, sizeof out->epoch, "COORD_EPOCH=%" PRIu64, request->epoch);
+    (void)snprintf(out->operation, sizeof out->operation, "COORD_OPERATION=%" PRIu64, request->operation);
+    (void)snprintf(out->argument, sizeof out->argument, "COORD_ARGUMENT=%s",
+                   request->argument != NULL ? request->argument : "");
+}
+
 struct child *deploy_command_begin(uv_loop_t *loop, const struct child_config *config,
                                    const struct allowed_program *program, const struct deploy_request *request,
                                    deploy_cb done, void *ctx)
 {
     struct deploy_command *d = memory_zeroed(sizeof *d);
-    char service[128], site[128], epoch[48], operation[48], argument[160];
+    struct deploy_environment environment;
     const char *argv[ALLOWED_WORDS_MAX + 1] = { NULL };
-    const char *env[VARIABLES_OF_OURS + ALLOWED_WORDS_MAX + 1] = { service, site, epoch, operation, argument };
     struct child_request run = { .argv = argv,
-                                 .env = env,
+                                 .env = environment.variables,
                                  .t0_us = request->t0_us,
                                  .deadline_ms = request->deadline_ms,
                                  .last_line = program->show_output ? request->output : NULL,
@@ -84,13 +97,7 @@ struct child *deploy_command_begin(uv_loop_t *loop, const struct child_config *c
 
     for (uint32_t i = 0; i < program->word_count; i++)
         argv[i] = program->run[i];
-    for (uint32_t i = 0; i < program->variable_count; i++)
-        env[VARIABLES_OF_OURS + i] = program->environment[i];
-    (void)snprintf(service, sizeof service, "COORD_SERVICE=%s", request->service);
-    (void)snprintf(site, sizeof site, "COORD_SITE=%s", request->site);
-    (void)snprintf(epoch, sizeof epoch, "COORD_EPOCH=%" PRIu64, request->epoch);
-    (void)snprintf(operation, sizeof operation, "COORD_OPERATION=%" PRIu64, request->operation);
-    (void)snprintf(argument, sizeof argument, "COORD_ARGUMENT=%s", request->argument != NULL ? request->argument : "");
+    deploy_environment_fill(&environment, program, request);
     *d = (struct deploy_command){ .hides = request->hides, .done = done, .ctx = ctx };
     name_program(d, program->run[0]);
     return child_begin(loop, config, &run, on_child, d);

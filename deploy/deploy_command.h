@@ -24,6 +24,16 @@ struct deploy_request {
     char *output;
 };
 
+#define DEPLOY_VARIABLES_OF_OURS 5
+
+/* The environment of a program, for a caller that runs it through another one. `variables` points into this struct and into the program, and ends with NULL. */
+struct deploy_environment {
+    char service[128], site[128], epoch[48], operation[48], argument[160];
+    const char *variables[DEPLOY_VARIABLES_OF_OURS + ALLOWED_WORDS_MAX + 1];
+};
+void deploy_environment_fill(struct deploy_environment *out, const struct allowed_program *program,
+                             const struct deploy_request *request);
+
 /* `err` is NULL for success. STATUS_FAILED: the program ran and failed, with the exit code and the end of its output; STATUS_NOT_FOUND: it
  * cannot be executed; STATUS_TIMED_OUT, STATUS_CANCELED: its whole process group is dead. */
 typedef void (*deploy_cb)(void *ctx, const struct error *err);

@@ -15,6 +15,7 @@
 #   - while the data directory is rewritten it lies in DATA_DIR.rejoining, so nobody can start the server on it
 #   - the directory comes back with standby.signal in it; a directory that a new copy replaces is deleted only when the copy streams
 set -euo pipefail
+callers_locale=${LC_ALL:-} callers_timeout=${PGCONNECT_TIMEOUT:-}
 export LC_ALL=C PGCONNECT_TIMEOUT=10
 umask 077
 [ -x . ] || cd / # find fails in a directory that it may not enter
@@ -856,9 +857,17 @@ await_streaming() {
     fail "the server has ended again: its own log has the reason, or the journal of its unit"
 }
 
+# The server would keep this script's variables for its life, and give its own connections that timeout.
+run_start() (
+    LC_ALL=$callers_locale PGCONNECT_TIMEOUT=$callers_timeout
+    [ -n "$LC_ALL" ] || unset LC_ALL
+    [ -n "$PGCONNECT_TIMEOUT" ] || unset PGCONNECT_TIMEOUT
+    exec "${start[@]}" 8<&- 9>&- >&2
+)
+
 # The start program may give up waiting while the server still replays.
 start_server() {
-    "$bin/pg_ctl" status -D "$data" >/dev/null || "${start[@]}" 8<&- 9>&- >&2 || "$bin/pg_ctl" status -D "$data" >/dev/null || { check_limits; exit 1; }
+    "$bin/pg_ctl" status -D "$data" >/dev/null || run_start || "$bin/pg_ctl" status -D "$data" >/dev/null || { check_limits; exit 1; }
 }
 
 replay_waits_for() { at_standby "SELECT wait_event FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup'"; }

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "base/text.h"
+#include "deploy/deploy_command.h"
 #include "fencing/data_dir_job.h"
 #include "io/clock.h"
 #include "io/log.h"
@@ -177,8 +178,10 @@ void rejoiner_begin(struct rejoiner *r, const struct site_config *primary, const
     struct error err;
     const char *argv[WORDS_OF_OURS + ALLOWED_WORDS_MAX + 1] = { r->program, r->config.data_dir, r->config.bin_dir,
                                                                 stream,     r->config.local,    slots };
-    const char *env[ALLOWED_WORDS_MAX + 1] = { NULL };
-    struct child_request request = { .argv = argv, .env = env, .t0_us = clock_now_us(), .deadline_ms = REJOIN_MS };
+    struct deploy_environment environment; /* coord-rejoin passes it on to the start program */
+    struct child_request request = {
+        .argv = argv, .env = environment.variables, .t0_us = clock_now_us(), .deadline_ms = REJOIN_MS
+    };
 
     ASSERT(r->look == NULL && r->child == NULL);
     if (login_at(r, primary, stream, &err) != STATUS_OK) {
@@ -188,8 +191,8 @@ void rejoiner_begin(struct rejoiner *r, const struct site_config *primary, const
     }
     for (uint32_t i = 0; i < start->word_count; i++)
         argv[WORDS_OF_OURS + i] = start->run[i];
-    for (uint32_t i = 0; i < start->variable_count; i++)
-        env[i] = start->environment[i];
+    deploy_environment_fill(&environment, start,
+                            &(struct deploy_request){ .service = r->config.service, .site = r->config.site });
     log_event(LOG_LEVEL_WARNING, "rejoin_begins", "service=%s data_dir=%s primary=%s", r->config.service,
               r->config.data_dir, primary->host);
     r->child = child_begin(r->config.loop, &r->config.child, &request, on_child, r);

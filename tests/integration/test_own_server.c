@@ -300,7 +300,8 @@ TEST(a_rejoin_that_is_canceled_spares_the_standby_that_it_has_started)
     text_set(supervisor, sizeof supervisor, "%s.bin/coord-supervise", data_dir);
     shell("mkdir %s.bin && ln -s %s %s", data_dir, SUPERVISE_PATH, supervisor);
     file_with(".bin/coord-rejoin",
-              "#!/bin/sh\nsetsid sh -c 'echo $$ >$0.standby; exec sleep 60' $1 >/dev/null 2>&1 &\nexec sleep 60\n");
+              "#!/bin/sh\necho $COORD_SERVICE $COORD_SITE >$1.told\n"
+              "setsid sh -c 'echo $$ >$0.standby; exec sleep 60' $1 >/dev/null 2>&1 &\nexec sleep 60\n");
     shell("chmod +x %s.bin/coord-rejoin", data_dir);
     r = rejoiner_create(&config);
     rejoiner_begin(r, &primary, "");
@@ -312,6 +313,7 @@ TEST(a_rejoin_that_is_canceled_spares_the_standby_that_it_has_started)
     resolver_close(resolver, on_closed, NULL);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     shell("pid=$(cat %s.standby) && [ -e /proc/$pid/cwd ] && kill $pid", data_dir); /* a zombie has no cwd */
+    shell("grep -qx 'app site-a' %s.told", data_dir);
 }
 
 /* No process stands in the directory, so there is none to kill. */

@@ -327,6 +327,15 @@ class RejoinTest(Pair):
             self.assertRegex(after, f"rejoining/(data|copy)/{name}\n")
         self.assertTrue(os.path.exists(f"{self.old.data}/pg_log/incident.log"))
 
+    def test_the_server_is_started_in_the_callers_environment_and_not_in_the_scripts(self):
+        self.part()
+        seen = f"{self.old.directory}/environment"
+        command = self.command()
+        run_as_account(*command[:6], "bash", "-c", 'env >"$0" && exec "$@"', seen, *command[6:], environment={"LC_ALL": "C.UTF-8", "COORD_SITE": "site-a"})
+        self.old.running = True
+        with open(seen, encoding="utf-8") as file:
+            self.assertEqual(sorted(re.findall("^(?:LC_ALL|PGCONNECT_TIMEOUT|COORD_SITE)=.*", file.read(), re.M)), ["COORD_SITE=site-a", "LC_ALL=C.UTF-8"])
+
     def test_the_newer_server_is_left_alone(self):
         """A recovered cluster has forgotten the failover, and has opened the first primary again."""
         self.part()
