@@ -648,11 +648,18 @@ find_settings() {
 # Prints the value at the next start. Nothing: there is none, or the files are in a place that only the start program knows.
 setting() { [[ -z $config_file && ! -e $data/postgresql.conf ]] || "$bin/postgres" -C "$1" -D "$data" "${settings[@]}" "${@:2}"; }
 
+# `sed -i` renames a file that is not on the disk yet, so a power cut could leave it empty, and lose every ALTER SYSTEM.
+filter_auto_conf() { # in DIRECTORY, through COMMAND...
+    local file=$1/postgresql.auto.conf
+    # has_parted is a condition, and `set -e` does not act in what it calls.
+    cp -p "$file" "$file.new" && "${@:2}" <"$file" >"$file.new" && sync "$file.new" && mv -T "$file.new" "$file" || fail "cannot write $file.new"
+}
+
 # A primary ignores the target of a restore of long ago. A standby would stop there, promote itself, and put a false timeline into the archive.
 # A line that only overrides a target in another file stays.
 no_target="= *'\(latest\)\?'"
 own_targets() { sed -n "/$no_target/d; /^recovery_target/p" "$data/postgresql.auto.conf" 2>/dev/null; }
-forget_recovery_target() { [ -z "$(own_targets)" ] || sed -i "/$no_target/b; /^recovery_target/d" "$data/postgresql.auto.conf"; }
+forget_recovery_target() { [ -z "$(own_targets)" ] || filter_auto_conf "$data" sed "/$no_target/b; /^recovery_target/d"; }
 
 # Fails for a setting that keeps a standby from following, or from taking logins. What forget_recovery_target will remove at a primary does not count.
 check_settings() {
@@ -702,8 +709,15 @@ check_limits() {
     done <<<"$limits"
 }
 
+# The interval is the one that a sever has left (postgres/sever.c). The last line may lack its end.
+name_primary() {
+    local conninfo=${primary//\\/\\\\}
+    sed -e "/^primary_conninfo\|^primary_slot_name\|^wal_retrieve_retry_interval = '99ms'/d" -e '$a\' || return
+    printf "primary_conninfo = '%s'\nprimary_slot_name = '%s'\n" "${conninfo//\'/\'\'}" "$slot"
+}
+
 follow_primary() { # in DIRECTORY
-    local name conninfo=${primary//\\/\\\\}
+    local name
     spare_broken_glass
     if [ "$1" != "$data" ]; then
         [ ! -d "$own_files" ] || find "$1/" -maxdepth 1 -type f -name '*.conf' -delete # include_if_exists would find those that only the other site has
@@ -715,11 +729,9 @@ follow_primary() { # in DIRECTORY
         done
     fi
     touch "$1/postgresql.auto.conf"
-    # The interval is the one that a sever has left (postgres/sever.c). The last line may lack its end.
-    sed -i -e "/^primary_conninfo\|^primary_slot_name\|^wal_retrieve_retry_interval = '99ms'/d" -e '$a\' "$1/postgresql.auto.conf"
-    printf "primary_conninfo = '%s'\nprimary_slot_name = '%s'\n" "${conninfo//\'/\'\'}" "$slot" >>"$1/postgresql.auto.conf"
+    filter_auto_conf "$1" name_primary
     touch "$1/standby.signal"
-    sync "$1/postgresql.auto.conf" "$1/standby.signal" "$1"
+    sync "$1/standby.signal" "$1"
 }
 
 # Nobody streams from here any more, so the other sites' slots would keep WAL until the disk is full. The server is stopped, and removes *.tmp when it starts.

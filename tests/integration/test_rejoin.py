@@ -325,6 +325,7 @@ class RejoinTest(Pair):
         for name in ("postgresql.auto.conf", "pg_hba.conf", "pg_log/incident.log"):
             self.assertIn(f"/settings.new/{name}\n", before)
             self.assertRegex(after, f"rejoining/(data|copy)/{name}\n")
+        self.assertRegex(after, "rejoining/(data|copy)/postgresql.auto.conf.new\n", "it is synced before it replaces the old one")
         self.assertTrue(os.path.exists(f"{self.old.data}/pg_log/incident.log"))
 
     def test_the_server_is_started_in_the_callers_environment_and_not_in_the_scripts(self):
@@ -390,6 +391,16 @@ class RejoinTest(Pair):
             file.write("recovery_target_timeline = 'latest'\n")  # as ALTER SYSTEM would mend it
         self.assertEqual(self.rejoin().returncode, 0)
         self.assert_whole()
+
+    def test_a_write_that_fails_leaves_the_settings_as_they_were(self):
+        self.old.sql("ALTER SYSTEM SET work_mem = '7MB'")
+        self.part(lost=False)
+        shims = f"{self.old.directory}/shims"
+        run_as_account("mkdir", shims)
+        run_as_account("bash", "-c", 'printf "%s\\n" "#!/bin/bash" "$1" >"$0" && chmod +x "$0"', f"{shims}/sed", '[[ $* != *primary_slot_name* ]] && exec /bin/sed "$@"')
+        self.assertIn("postgresql.auto.conf.new", self.rejoin(environment={"PATH": f"{shims}:{os.environ['PATH']}"}).stdout)
+        self.assertEqual(self.rejoin().returncode, 0)
+        self.assertEqual(self.old.sql("SHOW work_mem"), [("7MB",)])
 
     def test_it_gets_none_of_the_other_sites_settings(self):
         for server, name in (self.old, "a"), (self.new, "b"):
