@@ -120,15 +120,16 @@ check_own_volumes() {
         folder=PG_$(<"$data/PG_VERSION")_$(control "$data" 'Catalog version number')
         [ -d "$link/$folder" ] ||
             fail "the tablespace in $(readlink "$link") has no files here: mount its volume, or make a new copy; only if it held no tables, create $folder in it"
-        space_folders+=("$link/$folder")
+        space_folders+=("pg_tblspc/${link##*/}/$folder")
     done
 }
 
-# A rewind removes a folder that the new primary lacks. It held only temporary files (try_tablespaces).
+# A rewind removes a folder that the new primary lacks. It held only temporary files (try_tablespaces). The list is known to this run
+# alone, so the folders are made before the directory comes back.
 restore_space_folders() {
     local folder
     for folder in "${space_folders[@]}"; do
-        [[ -d $folder || ! -d ${folder%/*} ]] || mkdir -m 700 "$folder"
+        [[ -d $written/$folder || ! -d $written/${folder%/*} ]] || { mkdir -m 700 "$written/$folder"; sync "$written/${folder%/*}/"; }
     done
 }
 
@@ -1016,6 +1017,7 @@ elif [ -d "$data" ]; then
             move_aside
             rewind_keeping_wal "$plan"
             if has_wal "$slot_begins"; then
+                restore_space_folders
                 follow_primary "$written"
                 mv -T "$written" "$data"
             else
@@ -1038,7 +1040,6 @@ elif [ -d "$data" ]; then
 else
     copy_anew "$written"
 fi
-restore_space_folders
 start_server
 await_streaming
 save=$(readlink "$begun/saved" || true) # an earlier run may have saved it
