@@ -39,6 +39,12 @@ BY_SEEDS = {
     'status_advises_to_skip_the_promotion': Mutant(
         'status advises to skip a safety step',
         ('coordinator/core/plan_wait.c', 'switch (step->way) {', 'switch (step->way == PLAN_WAY_ELSEWHERE ? PLAN_WAY_SKIP : step->way) {')),
+    'status_advises_to_approve_a_tried_step': Mutant(
+        'status advises to approve a step that has been tried, and can only be retried',
+        ('coordinator/core/plan_wait.c', 'phrase_given(&run->detail) ? "retry" : "approve"', '"approve"')),
+    'once_is_retried': Mutant(
+        'a step with `once` is repeated after a failed attempt, which may have had its effect',
+        ('coordinator/core/fsm_step.c', '(then == ON_FAILURE_RETRY && !once)', 'then == ON_FAILURE_RETRY')),
     'status_hides_a_rival': Mutant(
         'status is not critical although another site takes writes without a lease',
         ('coordinator/api/api_judge_lease.c', 'site_id site = worst_rival(s, svc);', 'site_id site = SITE_NONE;')),

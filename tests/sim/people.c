@@ -491,6 +491,22 @@ static void deploy_by_hand(struct world_service *ws)
     people_skip(ws, "app");
 }
 
+/* As status advises for a step with `once` whose attempt has failed, or was interrupted. */
+static void retry_held_steps(struct world_service *ws)
+{
+    const struct operation *op = &world_service(ws)->operation;
+    struct command *c = ws->world->scratch;
+
+    for (const struct step_run *run = op->runs; operation_active(op) && run < op->runs + op->run_count; run++) {
+        if (!run_held(run) || !phrase_given(&run->detail))
+            continue;
+        command_clear(c, COMMAND_STEP_BEGIN);
+        c->step_begin.operation = op->id;
+        text_set(c->step_begin.step, sizeof c->step_begin.step, "%s", run->name);
+        (void)world_operator(ws->world);
+    }
+}
+
 /* They have forced the service away from a server under broken glass, and stand by that. A pause is refused while that server runs. */
 static void give_up_a_stand_in(struct world_service *ws)
 {
@@ -512,6 +528,7 @@ void people_help(struct world_service *ws, bool abort)
 
     people_rebuild(ws);
     people_promote(ws);
+    retry_held_steps(ws);
     if (people_have_edited(ws))
         people_undo_edits(ws);
     if ((abort && executor_waits_for_lease(svc) && service_enforced(svc)) || new_directory_needs_a_pause(ws, svc)) {

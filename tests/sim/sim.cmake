@@ -11,7 +11,7 @@ target_link_libraries(sim_raft PUBLIC coord_raft_core)
 coord_test(test_raft_io_mem sim SOURCES sim/test_raft_io_mem.c LINKS sim_raft)
 coord_test(test_raft_room sim SOURCES sim/test_raft_room.c LINKS sim_raft)
 
-sim_library(sim_cluster sim/server.c sim/server_archive.c sim/server_partner.c sim/world.c sim/world_check.c sim/outage_check.c sim/advice_check.c sim/faults.c sim/faults_loss.c sim/faults_machine.c sim/people.c sim/people_busy.c sim/status_check.c
+sim_library(sim_cluster sim/server.c sim/server_archive.c sim/server_partner.c sim/world.c sim/world_check.c sim/outage_check.c sim/advice_check.c sim/once_check.c sim/faults.c sim/faults_loss.c sim/faults_machine.c sim/people.c sim/people_busy.c sim/status_check.c
             sim/simnode.c sim/simnode_guard.c sim/simnode_watch.c sim/simnode_steps.c ${CMAKE_SOURCE_DIR}/fencing/lease_guard/guard_rules.c
             ${CMAKE_SOURCE_DIR}/fencing/lease_guard/partner_rules.c)
 target_link_libraries(sim_cluster PUBLIC sim_raft coord_node coord_api)

@@ -118,6 +118,7 @@ static bool run_seed(const struct run_options *run, uint64_t seed, struct totals
     options.replication = seed % 7 == 5 ? REPLICATION_SYNC : seed % 7 == 6 ? REPLICATION_DEGRADABLE : REPLICATION_ASYNC;
     options.ladder = seed % 8 == 2 || seed % 8 == 7;
     options.early = seed % 5 == 4;
+    options.once = seed % 5 == 2;
     options.others = seed % 9 == 5;
     options.one_system = seed % 3 == 1;
     options.fence_leaves_running = seed % 17 < 4;

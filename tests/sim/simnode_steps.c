@@ -20,6 +20,7 @@
 struct effect { /* from a node to a server or to DNS, and back */
     enum step step;
     uint8_t takeover;
+    operation_id operation;
     unsigned node;
     uint32_t node_life;
     uint64_t number;
@@ -194,6 +195,8 @@ static void do_effect(struct server *s, struct effect *e)
         e->result.ok = server_write(s);
         return;
     case STEP_TAKEOVER:
+        if (e->takeover == TAKEOVER_APP)
+            once_check_effect(s, e->operation);
         s->application = s->application || e->takeover == TAKEOVER_APP;
         e->result.ok = e->takeover >= TAKEOVER_STOP || /* or a runbook's */
                        (s->application && (e->takeover == TAKEOVER_APP || s->service->dns.site == s->site));
@@ -408,6 +411,7 @@ static struct effect effect_of(struct simnode *n, const struct attempt *a, unsig
 {
     struct effect e = { .step = a->step,
                         .takeover = a->takeover,
+                        .operation = a->operation,
                         .node = n->number,
                         .node_life = n->process.life,
                         .number = n->effects[index].number,

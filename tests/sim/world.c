@@ -355,6 +355,7 @@ static void fill_config(struct world *w, unsigned service, struct service_config
         text_set(c->sites[i].health_url, sizeof c->sites[i].health_url, "http://host-%u/health", i);
     }
     fill_takeover(c, w->options.ask);
+    c->takeover[TAKEOVER_APP].once = w->options.once;
     if (w->options.others)
         c->takeover[c->takeover_count++] = (struct takeover_step){ .name = "stop",
                                                                    .action = "stop",

@@ -38,6 +38,7 @@ struct world_options {
     bool clock_ppm_extreme;    /* each clock runs at the fastest or slowest rate allowed */
     uint32_t step_fails_ppm;   /* how often a step fails by itself */
     bool ask;                  /* the application is started when a person says so */
+    bool once;                 /* its start is not repeated unless a person says so; not with `early` */
     bool others;               /* a last step of the takeover runs at each other site */
     bool early;                /* the application is started with the move, and a runbook follows an abort */
     bool ladder;               /* nodes know their machines, so that "off" is a proof; and they have watchdogs */
@@ -69,6 +70,12 @@ struct timeline {
     uint64_t begin_lsn;
 };
 
+struct once_count { /* of the step that starts the application, in the service's last operation */
+    operation_id operation;
+    unsigned begun; /* by a person */
+    unsigned effects[WORLD_DATA_SITES_MAX];
+};
+
 /* One service: its servers, its DNS record, and what the log says of it, taken from the first node that applies each entry. */
 #define WORLD_SERVICES_MAX 50
 
@@ -90,6 +97,7 @@ struct world_service {
     int64_t operation_us; /* simulated time of the operation's last change of state */
     uint64_t operation_count;
     uint64_t promoted_count;
+    struct once_count once;
     epoch_t expired_epoch; /* the last epoch that expired under an enforcing guard; a sighting clears it */
     epoch_t ended_epoch;   /* the last epoch that was fenced, or that a person vouched for */
     epoch_t frozen_epoch;  /* the last epoch whose guard may outlast its lease */
@@ -196,5 +204,8 @@ void world_check_instant(struct world *w);
 void world_check_outages(struct world *w);
 /* advice_check.c */
 void world_check_advice(struct world *w);
+/* once_check.c: with each accepted entry, and each start of the application */
+void once_follow_log(struct world_service *ws, const struct service *svc, const struct command *accepted);
+void once_check_effect(const struct server *s, operation_id operation);
 
 #endif

@@ -510,6 +510,8 @@ static void on_new_entry(struct world *w, const struct simnode *n, uint64_t inde
     for (struct world_service *ws = w->services; ws < w->services + w->service_count; ws++) {
         note_who_leads(ws, &n->node.state->services[ws->number]);
         follow_service(ws, n->node.state, index, c);
+        if (accepted)
+            once_follow_log(ws, &n->node.state->services[ws->number], c);
     }
     if (w->on_entry != NULL)
         w->on_entry(w, index, c, n->node.state);
