@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "base/text.h"
 
 #define GUARD_CLOSED "LG001" /* lease_guard's refusal of a commit */
 
@@ -157,10 +158,19 @@ static bool is_alive(const char *sqlstate)
     return sqlstate[0] != '\0';
 }
 
+/* PostgreSQL reports EROFS and EACCES on its own files with the SQLSTATE of a missing GRANT (errcode_for_file_access), so only the words tell them apart. */
+static bool cannot_use_its_files(const struct error *err, const char *sqlstate)
+{
+    return text_equal(sqlstate, PG_NO_PRIVILEGE) &&
+           (strstr(err->text, "could not open file") != NULL || strstr(err->text, "Read-only file system") != NULL);
+}
+
 enum probe_outcome postgres_answer_error(const struct error *err, const char *sqlstate, struct postgres_view *view)
 {
     (void)text_copy(view->sqlstate, sizeof view->sqlstate, sqlstate);
     view->guard_closed = strcmp(sqlstate, GUARD_CLOSED) == 0;
+    if (cannot_use_its_files(err, sqlstate))
+        return PROBE_FAILED;
     view->no_canary = postgres_answer_no_canary(sqlstate);
     if (is_alive(sqlstate))
         return PROBE_NEUTRAL;

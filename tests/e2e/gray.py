@@ -22,6 +22,22 @@ def a_postmaster_that_stands_still_is_told_and_woken(stage: Stage) -> None:
 
 
 @scenario()
+def a_primary_whose_files_turn_read_only_is_left_although_coord_must_log_in_again(stage: Stage) -> None:
+    """The WAL is on another volume, so the server lives on. It refuses each login with the SQLSTATE of a missing right."""
+    lab, server = stage.lab, stage.lab.server("site-a")
+    folders = [str(server.data_dir / name) for name in ("base", "global")]
+    sessions = [int(pid) for pid, in server.execute("SELECT pid FROM pg_stat_activity WHERE datname = 'coord'")]
+    for folder in folders:
+        lab.processes.run(["mount", "--bind", "-o", "ro", folder, folder])
+    try:
+        send(signal.SIGTERM, sessions)
+        stage.moved(60)
+    finally:
+        lab.processes.run(["umount", "--lazy", *folders])
+    stage.counts(lost=None)
+
+
+@scenario()
 def a_standby_that_streams_and_gets_nowhere_is_not_promoted(stage: Stage) -> None:
     lab = stage.lab
     lab.server("site-b").execute("ALTER SYSTEM SET recovery_min_apply_delay = '1h'")
