@@ -224,7 +224,7 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
     struct target *t = ctx;
 
     t->resolving = NULL;
-    if (t->closing) {
+    if (t->closing || !target_is_current(t, &state_of(t)->services[t->service])) {
         target_handle_closed(t);
         return;
     }

@@ -11,7 +11,7 @@ static void fake_begin(struct probe *probe, uint32_t timeout_ms, epoch_t epoch, 
 {
     struct fake *f = (struct fake *)probe;
 
-    (void)timeout_ms;
+    assert_true(timeout_ms > 0);
     assert_false(f->closed);
     assert_true(w->look_count < LOOKS_MAX);
     f->begun++;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "io/address_book.h"
+#include "probe/target_parts.h"
 
 AROUND_EACH_TEST(open_world, close_world);
 
@@ -188,4 +189,36 @@ TEST(a_name_that_is_deleted_is_told_but_not_at_the_first_failed_lookup)
     assert_true(uv_now(&w->loop) - deleted_ms > 3000); /* lookups are 2 s apart, and load only makes them later */
     name_leads_to("192.0.2.1 db.test\n");
     run_until(is_quiet, "the end of the warning");
+}
+
+static struct target *target_of_the_site(void)
+{
+    return (struct target *)((uintptr_t)prober_sight(w->prober, 0, 0) - offsetof(struct target, sight));
+}
+
+static struct target *looking_up;
+
+static bool lookup_has_ended(void)
+{
+    return looking_up->resolving == NULL;
+}
+
+/* The prober hears of a new state one turn of the loop after it was applied. */
+TEST(a_lookup_that_ends_just_after_its_service_was_removed_begins_no_trial)
+{
+    unsigned probes;
+
+    begin_with_a_name();
+    run_until(serves, "a primary");
+    looking_up = target_of_the_site();
+    run_until(lookup_has_ended, "the end of the first lookup");
+    name_leads_to("192.0.2.7 db.test\n");
+    looking_up->name_due = true;
+    looking_up->located_us = 0;
+    target_locate(looking_up);
+    assert_false(lookup_has_ended());
+    probes = w->fake_count;
+    memset(&w->state.services[0], 0, sizeof w->state.services[0]);
+    run_until(lookup_has_ended, "the answer");
+    assert_int_equal(w->fake_count, probes);
 }
