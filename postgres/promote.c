@@ -3,16 +3,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "io/clock.h"
 #include "postgres/position.h"
+#include "postgres/sever.h"
 
 /* When its receiver has just ended, the startup process sleeps for wal_retrieve_retry_interval (5 s by default) before it sees a request to promote. So
- * a short interval is set first, and the old value is put back on the new primary. */
-#define RETRY_INTERVAL_MS "100"
+ * an interval above this is shortened first, as a sever does. At a primary the line only makes a failing subscription retry as often, and
+ * the next rejoin removes it. */
+#define RETRY_INTERVAL_MS_MAX "100"
 
 /* The steps, in order. Each step begins when the previous step has its answer. */
-enum promote_phase { LOOK, NAMES, INTERVAL, RELOAD, PROMOTE, ASK, ASKED, RESTORE, RESTORED, POSITION, LAST };
+enum promote_phase { LOOK, NAMES, INTERVAL, RELOAD, PROMOTE, ASK, ASKED, POSITION, LAST };
 
 struct promote {
     struct session session;
@@ -20,14 +21,12 @@ struct promote {
     instance_id instance;
     bool set_names;
     bool set_interval;
-    char interval[32];    /* the value to put back */
     int64_t requested_us; /* 0: pg_promote was not sent yet */
 };
 
 static const char look_sql[] =
     "SELECT pg_is_in_recovery(), current_setting('synchronous_standby_names') <> '',"
-    " current_setting('wal_retrieve_retry_interval'),"
-    " (SELECT setting::int > " RETRY_INTERVAL_MS " FROM pg_settings WHERE name = 'wal_retrieve_retry_interval'),"
+    " (SELECT setting::int > " RETRY_INTERVAL_MS_MAX " FROM pg_settings WHERE name = 'wal_retrieve_retry_interval'),"
     " current_setting('lease_guard.instance', true)";
 
 /* lease_guard shows the setting as on from the moment of a promotion until it opens. */
@@ -87,22 +86,13 @@ static void look(struct promote *p)
 
     s->result.already_primary = !session_flag(s, 0);
     p->set_names = session_flag(s, 1);
-    p->set_interval = !s->result.already_primary && session_flag(s, 3);
-    text_set(p->interval, sizeof p->interval, "%s", session_cell(s, 2));
+    p->set_interval = !s->result.already_primary && session_flag(s, 2);
 }
 
 static void alter_if(struct session *s, bool needed, const char *name, const char *value)
 {
     if (needed)
         session_alter(s, name, value);
-    else
-        session_next(s);
-}
-
-static void reload_if(struct session *s, bool needed)
-{
-    if (needed)
-        session_reload(s);
     else
         session_next(s);
 }
@@ -116,7 +106,7 @@ static void promote_step(struct session *s)
         session_query(s, look_sql);
         return;
     case NAMES:
-        if (strtoull(session_cell(s, 4), NULL, 16) != p->instance) {
+        if (strtoull(session_cell(s, 3), NULL, 16) != p->instance) {
             (void)error_set(&s->err, STATUS_FAILED, "the server has restarted since its lease_guard was asked");
             session_end(s);
             return;
@@ -125,12 +115,15 @@ static void promote_step(struct session *s)
         alter_if(s, p->set_names, "synchronous_standby_names", "");
         return;
     case INTERVAL:
-        alter_if(s, p->set_interval, "wal_retrieve_retry_interval", RETRY_INTERVAL_MS "ms");
+        alter_if(s, p->set_interval, "wal_retrieve_retry_interval", SEVER_RETRY_INTERVAL);
         return;
     case RELOAD:
         if (s->result.already_primary)
             p->phase = POSITION;
-        reload_if(s, p->set_names || p->set_interval);
+        if (p->set_names || p->set_interval)
+            session_reload(s);
+        else
+            session_next(s);
         return;
     case PROMOTE:
         p->requested_us = clock_now_us();
@@ -148,12 +141,6 @@ static void promote_step(struct session *s)
         }
         s->result.duration_us = clock_now_us() - p->requested_us;
         session_next(s);
-        return;
-    case RESTORE:
-        alter_if(s, p->set_interval, "wal_retrieve_retry_interval", p->interval);
-        return;
-    case RESTORED:
-        reload_if(s, p->set_interval);
         return;
     case POSITION:
         session_query(s, position_sql);

@@ -710,7 +710,7 @@ check_limits() {
     done <<<"$limits"
 }
 
-# The interval is the one that a sever has left (postgres/sever.c). The last line may lack its end.
+# The interval is the one that a sever or a promotion has left (postgres/sever.h). The last line may lack its end.
 name_primary() {
     local conninfo=${primary//\\/\\\\}
     sed -e "/^primary_conninfo\|^primary_slot_name\|^wal_retrieve_retry_interval = '99ms'/d" -e '$a\' || return

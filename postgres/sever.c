@@ -16,9 +16,6 @@
 #define REPLAY_POLL_MS 50
 #define RELOAD_LOOKS 20 /* until a reload counts as ignored */
 
-/* Bounds how long a promotion may sleep after the receiver has ended; the default is 5 s. By this odd value postgres/rejoin.sh knows the line as ours. */
-#define SEVERED_RETRY_INTERVAL "99ms"
-
 /* The steps, in order. Each step begins when the previous step has its answer. */
 enum sever_phase { LOOK, SAVE, SET_CONNINFO, SET_INTERVAL, RELOAD, GONE, GONE_WAIT, POSITION, LAST };
 enum unsever_phase {
@@ -167,7 +164,7 @@ static void sever_step(struct session *s)
         session_alter(s, "primary_conninfo", "");
         return;
     case SET_INTERVAL:
-        session_alter(s, "wal_retrieve_retry_interval", SEVERED_RETRY_INTERVAL);
+        session_alter(s, "wal_retrieve_retry_interval", SEVER_RETRY_INTERVAL);
         return;
     case RELOAD:
         session_reload(s);

@@ -13,6 +13,9 @@
 
 #include "postgres/session.h"
 
+/* Bounds how long a promotion may sleep after the receiver has ended; the default is 5 s. By this odd value postgres/rejoin.sh knows the line as ours. */
+#define SEVER_RETRY_INTERVAL "99ms"
+
 struct sever_file {
     const char *path; /* on this node, outside the data directory; it holds a secret, so it is made 0600 */
     /* The site that is the primary now. The file outlasts a promotion, and must not lead back to an earlier primary. */

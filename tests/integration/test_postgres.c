@@ -501,7 +501,7 @@ TEST(a_promotion_without_a_sever_does_not_wait_either)
     print_message("without a sever: waiting %" PRId64 " ms\n", promoted.duration_us / 1000);
     assert_false(promoted.already_primary);
     assert_int_equal(promoted.position.timeline, 2);
-    pg_server_await(&unsevered, "SHOW wal_retrieve_retry_interval", "5s"); /* put back */
+    pg_server_await(&unsevered, "SHOW wal_retrieve_retry_interval", "99ms"); /* a rejoin removes that */
 }
 
 TEST(promoting_a_primary_succeeds)
