@@ -130,6 +130,8 @@ void actions_lack(const struct service_config *service, struct site_names names,
     if (here != NULL && here->watchdog_program[0] != '\0' &&
         allowed_program(allowed, here->watchdog_program, &lack) == NULL)
         emit(ctx, service, &lack);
+    if (here != NULL && !fence_programs_differ(service, own, allowed, &lack))
+        emit(ctx, service, &lack);
     for (uint8_t i = 0; i < service->notify_count; i++) /* any node may lead */
         if (allowed_secret(allowed, service->notify[i].receiver.to, NULL, &lack) == NULL)
             emit(ctx, service, &lack);

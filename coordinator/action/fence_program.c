@@ -149,3 +149,67 @@ bool fence_programs_listed(const struct site_config *site, const struct allowed 
             return false;
     return site->switch_off_program[0] == '\0' || allowed_program(allowed, site->switch_off_program, lack) != NULL;
 }
+
+/* An agent that this host runs for a service. */
+struct agent {
+    site_id site; /* whose machine it ends */
+    bool outlet;  /* it stands in switch_off_else */
+    const struct allowed_program *program;
+};
+
+static bool words_equal(const char (*a)[ALLOWED_WORD_MAX_BYTES], unsigned a_count,
+                        const char (*b)[ALLOWED_WORD_MAX_BYTES], unsigned b_count)
+{
+    for (unsigned i = 0; a_count == b_count && i < a_count; i++)
+        if (!text_equal(a[i], b[i]))
+            return false;
+    return a_count == b_count;
+}
+
+/* These are all that fence_program_ask() tells an agent. */
+static bool same_device(const struct allowed_program *a, const struct allowed_program *b)
+{
+    return words_equal(a->run, a->word_count, b->run, b->word_count) &&
+           words_equal(a->options, a->option_count, b->options, b->option_count) &&
+           words_equal(a->environment, a->variable_count, b->environment, b->variable_count);
+}
+
+/* Returns how many. An agent that the host does not list has no `program`. */
+static unsigned agents_of(const struct service_config *service, site_id own, const struct allowed *allowed,
+                          struct agent *out)
+{
+    struct allowed_lack ignored;
+    unsigned count = 0;
+
+    for (const struct site_config *at = service->sites; at < service->sites + service->site_count; at++) {
+        const char *first = at->site == own ? at->watchdog_program : at->switch_off_program;
+
+        if (first[0] != '\0')
+            out[count++] = (struct agent){ at->site, false, allowed_program(allowed, first, &ignored) };
+        for (unsigned i = 0; at->site != own && i < at->switch_off_else_count; i++)
+            out[count++] = (struct agent){ at->site, true, allowed_program(allowed, at->switch_off_else[i], &ignored) };
+    }
+    return count;
+}
+
+bool fence_programs_differ(const struct service_config *service, site_id own, const struct allowed *allowed,
+                           struct allowed_lack *lack)
+{
+    struct agent agents[sizeof service->sites / sizeof service->sites[0] * (1 + SWITCH_OFF_ELSE_MAX)];
+    const struct agent *end = agents + agents_of(service, own, allowed, agents);
+
+    for (const struct agent *a = agents; a < end; a++)
+        for (const struct agent *b = a + 1; a->program != NULL && b < end; b++) {
+            if (b->program == NULL || (a->site == b->site && !(a->outlet && b->outlet)) ||
+                !same_device(a->program, b->program))
+                continue;
+            text_set(lack->what, sizeof lack->what, "agents %s and %s are the same command, so a failover %s",
+                     a->program->name, b->program->name,
+                     a->site == b->site ? "would take a machine for off that runs on its other outlet"
+                                        : "could switch the wrong site's machine off");
+            text_set(lack->fix, sizeof lack->fix, "give each device its own agent in %s, and restart coordd",
+                     allowed->file);
+            return false;
+        }
+    return true;
+}

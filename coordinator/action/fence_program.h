@@ -34,5 +34,8 @@ const char *fence_program_astray(machine_id named, machine_id reported);
 bool fence_program_of(const struct site_config *site, const char *program);
 /* True if this host lists all the agents that the site names; else `lack` says which one is missing. */
 bool fence_programs_listed(const struct site_config *site, const struct allowed *allowed, struct allowed_lack *lack);
+/* False if two agents that a node of site `own` runs for the service are one device, although they stand for two sites or two outlets; `lack` then says which. */
+bool fence_programs_differ(const struct service_config *service, site_id own, const struct allowed *allowed,
+                           struct allowed_lack *lack);
 
 #endif

@@ -219,6 +219,45 @@ TEST(at_one_node_an_agents_name_means_one_sites_machine)
                     "off: give each its own name\n");
 }
 
+static void keep_lack(void *text, const struct service_config *service, const struct allowed_lack *lack)
+{
+    (void)service;
+    if (strstr(lack->what, "same command") != NULL)
+        text_set(text, sizeof lack->what, "%s", lack->what);
+}
+
+/* At site-a. The host's agents are numbered from 1, and `devices` has a letter for each. */
+static const char *twins(const char *devices)
+{
+    static struct allowed allowed;
+    static char said[sizeof((struct allowed_lack *)NULL)->what];
+
+    allowed.program_count = (uint8_t)strlen(devices);
+    for (unsigned i = 0; i < allowed.program_count; i++) {
+        allowed.programs[i] = (struct allowed_program){ .word_count = 1, .run = { "/fence" }, .option_count = 1 };
+        text_set(allowed.programs[i].name, NAME_MAX_BYTES, "p%u", i + 1);
+        text_set(allowed.programs[i].options[0], ALLOWED_WORD_MAX_BYTES, "ip=%c", devices[i]);
+    }
+    said[0] = '\0';
+    actions_lack(&services->services[0], (struct site_names){ 0 }, 0, &allowed, keep_lack, said);
+    return said;
+}
+
+TEST(an_agent_that_was_copied_and_only_renamed_is_found_at_its_host)
+{
+    expect_services("services:\n" SERVICE("app", "")
+                        SITE("site-a", "10.0.0.1", OFF("p6") "        watchdog_program: p5\n")
+                            SITE("site-b", "10.0.0.2", OFF("p1") "        switch_off_else: [ p2, p3 ]\n")
+                                SITE("site-c", "10.0.0.3", OFF("p4")),
+                    "");
+    assert_string_equal(twins("abcdef"), "");
+    assert_string_equal(twins("aacdea"), ""); /* one machine on both levels; and site-a never runs its own agent */
+    assert_says(twins("abbdef"), "agents p2 and p3 are the same command, so a failover would take a machine for off");
+    assert_says(twins("abcaef"), "agents p1 and p4 are the same command, so a failover could switch the wrong site's");
+    assert_says(twins("abcddf"), "agents p5 and p4 ");
+    assert_string_equal(twins("ab"), ""); /* those that are missing are told in other words */
+}
+
 TEST(one_server_belongs_to_one_site_of_one_service_and_one_name_too)
 {
     expect_services(
