@@ -8,6 +8,7 @@
 #include "core/outage.h"
 #include "core/plan.h"
 #include "core/stand_down.h"
+#include "io/url.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,6 +33,21 @@ static const char *site_name(const struct reading *r, site_id site)
     return r->context->sites.name(r->context->sites.ctx, site);
 }
 
+/* Sites may share a public name or a load balancer. But this URL would pass in a drill, and never in a disaster. */
+static void check_health(const struct reading *r, const struct service_config *c, const struct site_config *site)
+{
+    char host[URL_PART_MAX_BYTES];
+
+    if (url_host(site->health_url, host, sizeof host)[0] == '\0' || text_equal(host, site->publish_address))
+        return;
+    for (const struct site_config *other = c->sites; other < c->sites + c->site_count; other++)
+        if (text_equal(host, other->publish_address)) {
+            yaml_error(r->y, site->health_url, "this asks the application at %s: write the URL of %s's own",
+                       site_name(r, other->site), site_name(r, site->site));
+            return;
+        }
+}
+
 static void check_sites(const struct reading *r, const struct service_config *c)
 {
     for (uint32_t i = 0; i < c->site_count; i++) {
@@ -46,6 +62,7 @@ static void check_sites(const struct reading *r, const struct service_config *c)
         if (c->sites[i].switch_off_else_count > 0 && c->sites[i].switch_off_program[0] == '\0')
             yaml_error(r->y, &c->sites[i].site,
                        "this site has switch_off_else, and no switch_off_program to try first");
+        check_health(r, c, &c->sites[i]);
     }
     if (service_config_site(c, c->primary) == NULL)
         yaml_error(r->y, &c->primary, "primary '%s' is none of the service's sites", site_name(r, c->primary));

@@ -67,6 +67,18 @@ TEST(dns_needs_two_addresses_to_move_between)
     expect_services("services:\n" SAME SITE("site-c", "10.0.0.3", "") DNS_STEP, "");
 }
 
+#define HEALTH(host) "        health: http://" host ":8080/health\n"
+
+TEST(a_sites_health_is_not_asked_at_another_site)
+{
+    expect_services("services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", HEALTH("10.0.0.1"))
+                        SITE("site-b", "10.0.0.2", HEALTH("10.0.0.1")),
+                    "14:17: this asks the application at site-a: write the URL of site-b's own\n");
+    expect_services("services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", HEALTH("a.org"))
+                        SITE("site-b", "10.0.0.2", HEALTH("a.org")),
+                    "");
+}
+
 #define ONE SERVICE("one", "") SITE("site-a", "10.0.0.1", "") SITE("site-b", "10.0.0.2", "") DNS_STEP
 #define TWO_WITH(keys)                                                                                                 \
     SERVICE("two", "")                                                                                                 \
