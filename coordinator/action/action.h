@@ -23,6 +23,8 @@ struct action {
     bool needs_person;        /* the step must have `approve: true` */
     bool needs_primary; /* it works only at the primary's site, so the step cannot stand where it runs at another */
     const char *target; /* the key that says what the action acts on, which a drill must not share; NULL: none */
+    /* With these keys, the step gives its `target` the role of the service's site, so no other service may move that target. NULL: it never does. */
+    bool (*moves_target)(const void *with);
     /* Can a step with these keys work where it stands in its service? The reason follows "step 'NAME' ". NULL: it always can. */
     enum status (*sound_in_service)(const void *with, const struct service_config *service,
                                     const struct takeover_step *step, struct error *err);

@@ -328,6 +328,13 @@ static enum status sound_in_service(const void *with, const struct service_confi
     return STATUS_OK;
 }
 
+static bool moves_target(const void *with)
+{
+    enum redis_command command = ((const struct redis_keys *)with)->command;
+
+    return command == REDIS_PROMOTE || command == REDIS_FOLLOW;
+}
+
 const struct action action_redis = {
     .with = &record,
     .with_bytes = sizeof(struct redis_keys),
@@ -338,6 +345,7 @@ const struct action action_redis = {
     .check = check,
     .by_hand = by_hand,
     .target = "login",
+    .moves_target = moves_target,
     .sound_in_service = sound_in_service,
     .begin = begin,
 };

@@ -1,5 +1,5 @@
 /* A drill's steps are often copied from the takeover. Refuses one that still names production's DNS name, namespace, program or Redis. Refuses a DNS
- * name that two services move, too. */
+ * name or a Redis that two services move, too. */
 #include "config/services.h"
 
 #include "action/action.h"
@@ -53,6 +53,7 @@ struct use {
     const struct takeover_step *step;
     const struct action *action;
     struct json_t *keys;
+    const char *moved; /* the target, if the step moves it with the service; else NULL */
 };
 
 struct uses {
@@ -62,7 +63,14 @@ struct uses {
 
 static struct use use_of(const struct service_config *service, const struct takeover_step *step)
 {
-    return (struct use){ service, step, action_named(step->action), json_read(step->with, strlen(step->with), NULL) };
+    const struct action *action = action_named(step->action);
+    struct use use = { service, step, action, json_read(step->with, strlen(step->with), NULL), NULL };
+    void *with = action->moves_target != NULL ? action_keys(action, step, NULL) : NULL;
+
+    if (with != NULL && action->moves_target(with))
+        use.moved = json_look_text(use.keys, action->target);
+    free(with);
+    return use;
 }
 
 static void compare(const struct use *drill, const struct use *real, struct yaml *y)
@@ -132,6 +140,26 @@ static void check_name(const struct use *mine, const struct uses *takeovers, str
     }
 }
 
+static bool share_a_site(const struct service_config *a, const struct service_config *b)
+{
+    for (const struct site_config *at = a->sites; at < a->sites + a->site_count; at++)
+        if (service_config_site(b, at->site) != NULL)
+            return true;
+    return false;
+}
+
+/* Services move one by one. The first to leave would take the other's Redis along, and its `on_leave` would drop what the other has written since. */
+static void check_moved(const struct use *mine, const struct uses *real, struct yaml *y)
+{
+    for (const struct use *other = real->list; other < real->list + real->count; other++)
+        if (other->service < mine->service && other->action == mine->action && other->moved != NULL &&
+            text_equal(other->moved, mine->moved) && share_a_site(mine->service, other->service)) {
+            yaml_error(y, mine->step->action, "`%s: %s` moves with service '%s' already: give each service its own",
+                       mine->action->target, mine->moved, other->service->name);
+            return;
+        }
+}
+
 static void add_uses(struct uses *uses, const struct service_config *c, const struct takeover_step *steps,
                      unsigned count)
 {
@@ -154,6 +182,9 @@ void services_check_targets(const struct services_config *config, struct yaml *y
         for (const struct runbook *book = c->runbooks; book < c->runbooks + c->runbook_count; book++)
             if (stand_down_is(c, book->name))
                 add_uses(real, c, book->steps, book->step_count);
+    for (size_t i = 0; i < real->count; i++)
+        if (real->list[i].moved != NULL)
+            check_moved(&real->list[i], real, y);
     for (const struct service_config *c = config->services; c < end; c++)
         check_drills(c, real, y);
     for (size_t i = 0; i < real->count; i++)

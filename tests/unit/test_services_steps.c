@@ -95,6 +95,21 @@ TEST(a_name_follows_only_one_service)
     expect_services("services:\n" TWO_WITH("zone: Z1, name: '*.org'") ONE, "");
 }
 
+#define WITH_REDIS(name, net, keys)                                                                                    \
+    SERVICE(name, "")                                                                                                  \
+    SITE("site-a", net ".1", "")                                                                                       \
+    SITE("site-b", net ".2", "") "    takeover:\n      - { step: r, action: redis, with: { " keys " } }\n"
+
+TEST(a_redis_moves_with_only_one_service)
+{
+    expect_services("services:\n" WITH_REDIS("one", "10.0.0", "login: r") WITH_REDIS("two", "10.0.1", "login: r"),
+                    "27:28: `login: r` moves with service 'one' already: give each service its own\n");
+    expect_services("services:\n" WITH_REDIS("one", "10.0.0", "login: r") WITH_REDIS("two", "10.0.1", "login: s"), "");
+    expect_services("services:\n" WITH_REDIS("one", "10.0.0", "login: r")
+                        WITH_REDIS("two", "10.0.1", "login: r, command: ping"),
+                    "");
+}
+
 #define MIXED                                                                                                          \
     SERVICE("app", "")                                                                                                 \
     SITE("site-a", "10.0.0.1", "") "      - { site: site-b, address: '2001:db8::1', postgres: { host: 10.0.0.2 } }\n"
