@@ -86,6 +86,12 @@ class Pair(unittest.TestCase):
             run_as_account("bash", "-c", 'rm "$0" && printf "%s\\n" "#!/bin/bash" "$1" >"$0" && chmod +x "$0"', f"{directory}/{name}", text)
         return directory
 
+    def shim(self, name, text):
+        """An environment in which a shell script stands in for one of the system's programs."""
+        directory = f"{self.old.directory}/shims"
+        run_as_account("bash", "-c", 'mkdir -p "${0%/*}" && printf "%s\\n" "#!/bin/bash" "$1" >"$0" && chmod +x "$0"', f"{directory}/{name}", text)
+        return {"PATH": f"{directory}:{os.environ['PATH']}"}
+
     def rejoin(self, **changed):
         done = run_as_account(*self.command(**changed), check=False, environment=changed.get("environment"), cwd=unreadable_directory())
         self.old.running = run("pg_ctl", "-D", self.old.data, "status", check=False).returncode == 0
@@ -311,12 +317,11 @@ class RejoinTest(Pair):
 
     def test_its_own_files_are_on_the_disk_before_the_rewind_and_before_the_start(self):
         """No kill shows what a power cut loses, so this notes what is synced."""
-        shims, notes = f"{self.old.directory}/shims", f"{self.old.directory}/notes"
-        run_as_account("mkdir", shims, f"{self.old.data}/pg_log")
+        notes = f"{self.old.directory}/notes"
+        run_as_account("mkdir", f"{self.old.data}/pg_log")
         run_as_account("touch", f"{self.old.data}/pg_log/incident.log")
-        run_as_account("bash", "-c", 'printf "%s\\n" "#!/bin/bash" "$1" >"$0" && chmod +x "$0"', f"{shims}/sync", f'printf "%s\\n" "$@" >>{notes}')
         self.part()
-        done = self.rejoin(environment={"PATH": f"{shims}:{os.environ['PATH']}"},
+        done = self.rejoin(environment=self.shim("sync", f'printf "%s\\n" "$@" >>{notes}'),
                            pg_rewind=f'[[ " $* " = *--dry-run* ]] || echo REWIND >>{notes}; exec {BIN}/pg_rewind "$@"')
         self.assertEqual(done.returncode, 0, done.stdout)
         with open(notes, encoding="utf-8") as file:
@@ -327,15 +332,6 @@ class RejoinTest(Pair):
             self.assertRegex(after, f"rejoining/(data|copy)/{name}\n")
         self.assertRegex(after, "rejoining/(data|copy)/postgresql.auto.conf.new\n", "it is synced before it replaces the old one")
         self.assertTrue(os.path.exists(f"{self.old.data}/pg_log/incident.log"))
-
-    def test_the_server_is_started_in_the_callers_environment_and_not_in_the_scripts(self):
-        self.part()
-        seen = f"{self.old.directory}/environment"
-        command = self.command()
-        run_as_account(*command[:6], "bash", "-c", 'env >"$0" && exec "$@"', seen, *command[6:], environment={"LC_ALL": "C.UTF-8", "COORD_SITE": "site-a"})
-        self.old.running = True
-        with open(seen, encoding="utf-8") as file:
-            self.assertEqual(sorted(re.findall("^(?:LC_ALL|PGCONNECT_TIMEOUT|COORD_SITE)=.*", file.read(), re.M)), ["COORD_SITE=site-a", "LC_ALL=C.UTF-8"])
 
     def test_the_newer_server_is_left_alone(self):
         """A recovered cluster has forgotten the failover, and has opened the first primary again."""
@@ -391,16 +387,6 @@ class RejoinTest(Pair):
             file.write("recovery_target_timeline = 'latest'\n")  # as ALTER SYSTEM would mend it
         self.assertEqual(self.rejoin().returncode, 0)
         self.assert_whole()
-
-    def test_a_write_that_fails_leaves_the_settings_as_they_were(self):
-        self.old.sql("ALTER SYSTEM SET work_mem = '7MB'")
-        self.part(lost=False)
-        shims = f"{self.old.directory}/shims"
-        run_as_account("mkdir", shims)
-        run_as_account("bash", "-c", 'printf "%s\\n" "#!/bin/bash" "$1" >"$0" && chmod +x "$0"', f"{shims}/sed", '[[ $* != *primary_slot_name* ]] && exec /bin/sed "$@"')
-        self.assertIn("postgresql.auto.conf.new", self.rejoin(environment={"PATH": f"{shims}:{os.environ['PATH']}"}).stdout)
-        self.assertEqual(self.rejoin().returncode, 0)
-        self.assertEqual(self.old.sql("SHOW work_mem"), [("7MB",)])
 
     def test_it_gets_none_of_the_other_sites_settings(self):
         for server, name in (self.old, "a"), (self.new, "b"):
@@ -569,10 +555,10 @@ class RejoinTest(Pair):
     def test_a_volume_that_was_left_in_the_old_directory_is_not_emptied(self):
         self.part()
         self.assertEqual(self.rejoin().returncode, 0)
-        shims, left = f"{self.old.directory}/shims", f"{self.old.data}.rejoining/data/pg_wal"
-        run_as_account("mkdir", "-p", shims, left)
-        run_as_account("ln", "-s", "/bin/true", f"{shims}/mountpoint")  # in a namespace of its own it could not see the running server
-        self.assertIn("unmount it there", self.rejoin(environment={"PATH": f"{shims}:{os.environ['PATH']}"}).stdout)
+        left = f"{self.old.data}.rejoining/data/pg_wal"
+        run_as_account("mkdir", "-p", left)
+        mounted = self.shim("mountpoint", "true")  # in a namespace of its own it could not see the running server
+        self.assertIn("unmount it there", self.rejoin(environment=mounted).stdout)
         self.assertTrue(os.path.exists(left))
 
     def test_tablespaces_and_a_linked_pg_wal(self):

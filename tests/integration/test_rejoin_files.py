@@ -1,5 +1,6 @@
 """coord-rejoin with what people put into a data directory."""
 import os
+import re
 import socket
 import unittest
 from pathlib import Path
@@ -175,6 +176,22 @@ class FilesTest(Pair):
         place = self.new.directory
         done = self.rejoin(primary=f"user=follower host='{place},{place}' hostaddr='127.0.0.1,' port='{port}'")
         self.assertEqual(done.returncode, 0, done.stdout)
+
+    def test_the_server_is_started_in_the_callers_environment_and_not_in_the_scripts(self):
+        self.part()
+        seen = f"{self.old.directory}/environment"
+        command = self.command()
+        run_as_account(*command[:6], "bash", "-c", 'env >"$0" && exec "$@"', seen, *command[6:], environment={"LC_ALL": "C.UTF-8", "COORD_SITE": "site-a"})
+        self.old.running = True
+        with open(seen, encoding="utf-8") as file:
+            self.assertEqual(sorted(re.findall("^(?:LC_ALL|PGCONNECT_TIMEOUT|COORD_SITE)=.*", file.read(), re.M)), ["COORD_SITE=site-a", "LC_ALL=C.UTF-8"])
+
+    def test_a_write_that_fails_leaves_the_settings_as_they_were(self):
+        self.old.sql("ALTER SYSTEM SET work_mem = '7MB'")
+        self.part(lost=False)
+        self.assertIn("postgresql.auto.conf.new", self.rejoin(environment=self.shim("sed", '[[ $* != *primary_slot_name* ]] && exec /bin/sed "$@"')).stdout)
+        self.assertEqual(self.rejoin().returncode, 0)
+        self.assertEqual(self.old.sql("SHOW work_mem"), [("7MB",)])
 
 
 if __name__ == "__main__":

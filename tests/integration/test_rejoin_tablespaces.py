@@ -130,10 +130,8 @@ class TablespacesTest(Pair):
         self.part()
         run_as_account("bash", "-c", 'cd "$0"/PG_* && mkdir pgsql_tmp 5 && touch pgsql_tmp/pgsql_tmp1.0 5/t3_20000', self.here)
         self.unmount_at_the_new_primary()
-        shims = f"{self.old.directory}/shims"
-        run_as_account("mkdir", shims)
-        run_as_account("bash", "-c", 'printf "%s\\n" "#!/bin/bash" "$1" >"$0" && chmod +x "$0"', f"{shims}/mv", f'/bin/mv "$@" && [ "${{@: -1}}" != {self.old.data} ]')
-        self.assertNotEqual(self.rejoin(environment={"PATH": f"{shims}:{os.environ['PATH']}"}).returncode, 0, "it breaks off as the directory comes back")
+        breaks = self.shim("mv", f'/bin/mv "$@" && [ "${{@: -1}}" != {self.old.data} ]')
+        self.assertNotEqual(self.rejoin(environment=breaks).returncode, 0, "it breaks off as the directory comes back")
         self.assertRegex(self.rejoin().stdout, "it is a standby; it streams on timeline 2")
 
     def test_a_directory_that_is_missing_here_is_named_before_anything_changes(self):
