@@ -497,7 +497,8 @@ save_rows() {
     alone template1 3>"$save/databases" <<<"COPY (SELECT oid, datname FROM pg_database WHERE datconnlimit <> -2) TO '/dev/fd/3'"
     while IFS=$'\t' read -r database name; do
         printf -v name %b "$name"
-        ! grep -q "^$database " "$save/changes" || alone "$name" 'language "plpgsql" does not exist' <<'SQL' || list_unread "$database" >"$save/$database.list"
+        grep -q "^$database " "$save/changes" || { [ $? = 1 ] || fail "cannot read $save/changes"; continue; }
+        alone "$name" 'language "plpgsql" does not exist' <<'SQL' || list_unread "$database" >"$save/$database.list"
 DO $do$
 DECLARE
     saved text := current_setting('coord.save');
@@ -883,7 +884,7 @@ start_server() {
     "$bin/pg_ctl" status -D "$data" >/dev/null || run_start || "$bin/pg_ctl" status -D "$data" >/dev/null || { check_limits; exit 1; }
 }
 
-replay_waits_for() { at_standby "SELECT wait_event FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup'"; }
+replay_waits_for() { at_standby "SELECT coalesce(wait_event, '-') FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup'"; }
 
 # True when the server runs and for 20 s neither streams nor replays. 2 s are enough once it has replayed past the end of its timeline and finds no more WAL:
 # writes may be waiting for it. A standby that follows through a slow archive is past that end, too.
@@ -908,6 +909,7 @@ spare_held_replay() {
     case $(replay_waits_for) in
     RecoveryPause) fail "its replay is paused, and a restart would resume it: SELECT pg_wal_replay_resume() there" ;;
     RecoveryApplyDelay) fail "$delayed" ;;
+    '') fail "the standby does not say whether a person holds its replay up" ;;
     esac
 }
 
@@ -1005,7 +1007,7 @@ elif [ -d "$data" ]; then
     keep_own_files
     # pg_rewind copies the primary's control file, and every page without a checksum would then count as damaged.
     checksums=$(at_primary 'SHOW data_checksums') || fail "the new primary does not answer in its database postgres"
-    if [ "$checksums" = on ] && [ "$(control "$data" 'Data page checksum version')" = 0 ]; then
+    if [ "$checksums" = on ] && [ "$(control "$data" 'Data page checksum version')" != 1 ]; then
         why='only the new primary has data checksums'
         copy_anew "$data"
     elif plan=$(rewind "$data" --dry-run --progress 2>&1) || only_links_are_in_the_way "$plan"; then
@@ -1040,6 +1042,8 @@ elif [ -d "$data" ]; then
 else
     copy_anew "$written"
 fi
+# After an error in $(( )), bash leaves the whole `if` and goes on here, whatever `set -e` says.
+is_standby || fail "it was not made a standby, so it is not started; run coord-rejoin by hand to see why"
 start_server
 await_streaming
 save=$(readlink "$begun/saved" || true) # an earlier run may have saved it

@@ -227,14 +227,17 @@ class RejoinTest(Pair):
         self.assert_whole()
         self.assert_saved()
 
-    def test_it_is_copied_when_only_the_new_primary_has_checksums(self):
+    def test_it_is_copied_when_it_is_not_known_to_have_checksums_too(self):
+        self.test_it_is_copied_when_only_the_new_primary_has_checksums(pg_controldata=f'{BIN}/pg_controldata "$@" | grep -v checksum')
+
+    def test_it_is_copied_when_only_the_new_primary_has_checksums(self, **changed):
         if self.new.sql("SHOW data_checksums") == [("on",)]:
             self.skipTest("initdb of this version enables them")
         self.new.stop()
         run("pg_checksums", "--enable", "--no-sync", "-D", self.new.data)
         self.new.start()
         self.part()
-        self.assertRegex(self.rejoin().stdout, "(?m)^copied; it streams on timeline 2")
+        self.assertRegex(self.rejoin(**changed).stdout, "(?m)^copied; it streams on timeline 2")
         self.assert_whole()
 
     def test_nothing_changes_where_the_new_primary_is_none(self):

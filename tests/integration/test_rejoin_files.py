@@ -193,6 +193,12 @@ class FilesTest(Pair):
         self.assertEqual(self.rejoin().returncode, 0)
         self.assertEqual(self.old.sql("SHOW work_mem"), [("7MB",)])
 
+    def test_a_number_that_is_missing_does_not_start_the_old_primary(self):
+        run_as_account("mkdir", f"{self.old.data}/pg_log")
+        self.part()
+        self.assertIn("so it is not started", self.rejoin(environment=self.shim("du", '[[ $* != */pg_log ]] && exec /bin/du "$@"')).stdout)
+        self.assertFalse(self.old.running)
+
 
 if __name__ == "__main__":
     unittest.main()

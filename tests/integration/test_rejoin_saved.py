@@ -296,6 +296,12 @@ class SavedTest(Pair):
         self.assertIn("cannot be read to its end", self.rejoin().stdout)
         self.assert_saved()
 
+    def test_a_list_of_changes_that_cannot_be_read_is_not_an_empty_one(self):
+        self.part()
+        self.assertIn("cannot read", self.rejoin(environment=self.shim("grep", '[[ $1 != -q || $3 != */changes ]] && exec /bin/grep "$@"; exit 2')).stdout)
+        self.assertEqual(self.rejoin().returncode, 0)
+        self.assert_saved()
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -58,6 +58,7 @@ class StandbysTest(Pair):
         self.part()
         self.old = third
         self.assertIn("its replay is paused", self.rejoin().stdout)
+        self.assertIn("does not say whether", self.rejoin(psql=f'[[ $* != *wait_event* ]] && exec {BIN}/psql "$@"').stdout)
         self.assertEqual(third.sql("SELECT pg_is_wal_replay_paused()"), [(True,)])
 
     def test_a_standby_whose_replay_is_delayed_is_not_restarted(self):
