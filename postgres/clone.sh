@@ -30,8 +30,8 @@ processes() {
 files() { find "$copy" -mindepth 1 ! -path "$mark" 2>/dev/null || true; }
 
 drop() {
-    local pids
-    [ -e "$mark" ] || [ -z "$(ls -A "$copy" 2>/dev/null)" ] || fail "$copy holds a database without the mark of a drill's copy, and is left alone"
+    local pids inside
+    [[ -e $mark || ! -e $copy ]] || { inside=$(ls -A "$copy" 2>/dev/null) && [ -z "$inside" ]; } || fail "$copy holds a database without the mark of a drill's copy, and is left alone"
     SECONDS=0
     while pids=$(processes) && [ -n "$pids$(files)" ]; do
         [ $SECONDS -lt 60 ] || fail "it cannot be removed: $pids $(files | head -1)"

@@ -327,6 +327,9 @@ class CloneTest(unittest.TestCase):
         run_as_account("touch", os.path.join(self.home, "data", "PG_VERSION"))
         for order in ("make", "drop"):
             self.refuses(order, "without the mark")
+        run_as_account("chmod", "300", os.path.join(self.home, "data"))  # what cannot be listed is not empty
+        self.refuses("drop", "without the mark")
+        run_as_account("chmod", "700", os.path.join(self.home, "data"))
         shutil.rmtree(os.path.join(self.home, "data"))
         run_as_account("touch", os.path.join(self.home, "letter"))
         self.refuses("make", "not for drills alone")
