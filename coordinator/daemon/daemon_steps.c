@@ -20,9 +20,7 @@ static const char *objects_to_switch_off(void *ctx, const struct attempt *a)
 
     if (node_knows_leader(n) && node_was_away(n))
         return "this node was away, and may not know of an abort yet, so it gives no order";
-    if (a->step == STEP_WATCHDOG)
-        return plan_watchdog_objection(n->state, &n->state->services[a->service].operation, node_knows_leader(n));
-    return plan_switch_off_objection(n->state, &n->state->services[a->service].operation, node_knows_leader(n));
+    return runner_switch_off_objection(n->state, a, node_knows_leader(n));
 }
 
 static bool has_just_woken(void *ctx)

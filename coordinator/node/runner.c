@@ -37,11 +37,23 @@ static const struct step_run *run_shown(const struct state *s, const struct atte
     return run;
 }
 
+#define NOT_ASSIGNED "this attempt is not assigned to this node any more"
+
 const char *runner_promotion_objection(const struct state *s, const struct attempt *a, bool promises_hold)
 {
     if (run_shown(s, a) == NULL)
-        return "this attempt is not assigned to this node any more";
+        return NOT_ASSIGNED;
     return promotion_objection(&s->services[a->service], a->runner->self, a->site, a->epoch, promises_hold);
+}
+
+const char *runner_switch_off_objection(const struct state *s, const struct attempt *a, bool knows_leader)
+{
+    const struct operation *op = &s->services[a->service].operation;
+
+    if (run_shown(s, a) == NULL)
+        return NOT_ASSIGNED;
+    return a->step == STEP_WATCHDOG ? plan_watchdog_objection(s, op, knows_leader)
+                                    : plan_switch_off_objection(s, op, knows_leader);
 }
 
 /* ---- the end of a step, and its report ---- */

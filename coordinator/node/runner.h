@@ -47,5 +47,7 @@ void runner_close(struct runner *r);
 
 /* promotion_objection() for this attempt, which the applied state must still show as assigned here. */
 const char *runner_promotion_objection(const struct state *s, const struct attempt *a, bool promises_hold);
+/* The same with plan_switch_off_objection() or plan_watchdog_objection(). An abort cancels the attempt only one turn of the loop after it was applied. */
+const char *runner_switch_off_objection(const struct state *s, const struct attempt *a, bool knows_leader);
 
 #endif

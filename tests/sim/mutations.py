@@ -414,7 +414,7 @@ COVERED = {
         ('coordinator/core/fsm_operation.c', 'certificate_void_for_abort(&svc->proof, &svc->lease); /* first this entry, then the world is touched */', '')),
     'promotion_without_a_last_look': Mutant(
         'pg_promote runs although the right has moved on',
-        ('coordinator/node/runner.c', 'if (run_shown(s, a) == NULL) return "this attempt', 'if (0) return "this attempt'),
+        ('coordinator/node/runner.c', 'if (run_shown(s, a) == NULL) return NOT_ASSIGNED; return promotion_objection', 'return promotion_objection'),
         ('coordinator/core/promotion.c', 'if (svc->operation.state != OPERATION_PROMOTED || svc->primary != site || svc->lease.site != site || svc->lease.epoch != epoch)', 'if (0)'),
         ('coordinator/core/promotion.c', 'if (svc->lease.holder != node)', 'if (0)')),
 }

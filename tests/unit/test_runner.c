@@ -504,6 +504,15 @@ TEST(a_persons_word_does_not_end_a_promise_of_this_node)
     assert_null(runner_promotion_objection(&w->state, a, promises_hold));
 }
 
+TEST(no_machine_is_switched_off_between_an_abort_and_the_cancel)
+{
+    (void)add_run(0, STEP_SWITCH_OFF, 0, SELF, RUN_ASSIGNED);
+    follow();
+    assert_says(runner_switch_off_objection(&w->state, w->begun[0], false), "no leader is known");
+    w->state.services[0].operation.state = OPERATION_ABORTED;
+    assert_says(runner_switch_off_objection(&w->state, w->begun[0], true), "not assigned");
+}
+
 TEST(services_do_not_wait_for_each_other)
 {
     add_service(1, "other");
