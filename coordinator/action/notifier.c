@@ -187,10 +187,11 @@ static void look_at(struct notifier *n, const struct service *svc, service_id se
         on_sent(line, (struct message_result){ "", 0 }, &err);
 }
 
-static void cancel_all(struct notifier *n)
+/* Cancels the messages whose place `s` does not have any more; all, if `s` is NULL. */
+static void cancel_unlisted(struct notifier *n, const struct state *s)
 {
     for (unsigned i = 0; n->sending_count > 0 && i < SERVICES_MAX; i++)
-        for (unsigned k = 0; k < NOTIFY_MAX; k++)
+        for (unsigned k = s != NULL ? s->services[i].config.notify_count : 0; k < NOTIFY_MAX; k++)
             if (n->lines[i][k].sending != NULL)
                 message_cancel(n->lines[i][k].sending);
 }
@@ -202,9 +203,11 @@ static void on_timer(uv_timer_t *timer)
     int64_t now_ms;
 
     if (!n->config.leads(n->config.ctx, &now_ms)) {
-        cancel_all(n); /* a late message could follow the next leader's "resolved", and open the incident again */
+        cancel_unlisted(
+            n, NULL); /* a late message could follow the next leader's "resolved", and open the incident again */
         return;
     }
+    cancel_unlisted(n, s); /* likewise, if its receiver has moved up and is told from there */
     /* Each service is first in turn. At a slow receiver the updates of the first few would leave no time for the others. */
     for (unsigned i = 0; i < s->service_end; i++) {
         service_id service = (service_id)((n->turn + i) % s->service_end);
@@ -233,5 +236,5 @@ void notifier_close(struct notifier *n, void (*closed)(void *ctx), void *ctx)
     n->closed_ctx = ctx;
     (void)uv_timer_stop(&n->timer);
     close_when_idle(n);
-    cancel_all(n);
+    cancel_unlisted(n, NULL);
 }

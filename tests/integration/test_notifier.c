@@ -111,6 +111,20 @@ TEST(a_leader_that_is_deposed_gives_up_its_message)
     assert_int_equal(recorded.told.outage, 0); /* sent again without a failure on record, such as its timeout */
 }
 
+TEST(a_message_is_given_up_when_the_list_no_longer_has_its_place)
+{
+    add_lost_service("chat");
+    while (written_count == 0)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    applied.services[0].config.notify_count = 0;
+    for (unsigned asked = asked_count; asked_count < asked + 2;)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    applied.services[0].config.notify_count = 1;
+    while (written_count == 1)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    assert_int_equal(recorded.told.outage, 0);
+}
+
 TEST(a_message_that_was_taken_is_recorded_so)
 {
     chat.answer = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
