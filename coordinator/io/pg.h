@@ -20,6 +20,8 @@
 #define PG_RESULT_BYTES_MAX (16 * 1024) /* all texts of one result with their NULs; more is STATUS_FULL */
 #define PG_CONNINFO_MAX 1024
 #define PG_NO_PRIVILEGE "42501" /* SQLSTATE */
+/* In the error of a login to a database that the catalog has, but whose folder is missing. */
+#define PG_DATABASE_FOLDER "database subdirectory"
 
 struct pg; /* opaque: owns the connection, a timer and the watch of its socket */
 

@@ -49,6 +49,8 @@ void pg_connect_judge(const char *message, const char *address, char sqlstate[6]
     if (reason != NULL && strncmp(message, "connection to server", 20) == 0)
         message = reason + 9;
     first_line(line, sizeof line, message);
+    if (strstr(message, PG_DATABASE_FOLDER) != NULL) /* the first line reads as for a wrong dbname */
+        text_add(line, sizeof line, ": its " PG_DATABASE_FOLDER " is missing");
     /* The server's own shortage comes with an SQLSTATE, unless it cannot fork. Both count against it. */
     shortage = strstr(line, "could not fork") == NULL ? shortage_in(line, address) : NULL;
     if (sqlstate[0] != '\0')

@@ -158,11 +158,25 @@ static bool is_alive(const char *sqlstate)
     return sqlstate[0] != '\0';
 }
 
-/* PostgreSQL reports EROFS and EACCES on its own files with the SQLSTATE of a missing GRANT (errcode_for_file_access), so only the words tell them apart. */
+/* PostgreSQL reports these faults of its own files with the SQLSTATE of a missing GRANT (errcode_for_file_access), a wrong dbname or a wrong setting. Only
+ * the words tell them apart. */
+static const struct {
+    const char *sqlstate, *words;
+} lost_files[] = {
+    { PG_NO_PRIVILEGE, "Read-only file system" },
+    { PG_NO_PRIVILEGE, ": Permission denied" },
+    { PG_NO_PRIVILEGE, "could not open file" },
+    { PG_NO_PRIVILEGE, "could not access" }, /* a directory, or the status of a transaction */
+    { "3D000", PG_DATABASE_FOLDER },
+    { "22023", "is not a valid data directory" },
+};
+
 static bool cannot_use_its_files(const struct error *err, const char *sqlstate)
 {
-    return text_equal(sqlstate, PG_NO_PRIVILEGE) &&
-           (strstr(err->text, "could not open file") != NULL || strstr(err->text, "Read-only file system") != NULL);
+    for (size_t i = 0; i < sizeof lost_files / sizeof lost_files[0]; i++)
+        if (text_equal(sqlstate, lost_files[i].sqlstate) && strstr(err->text, lost_files[i].words) != NULL)
+            return true;
+    return false;
 }
 
 enum probe_outcome postgres_answer_error(const struct error *err, const char *sqlstate, struct postgres_view *view)
