@@ -274,6 +274,12 @@ static void judge_application(const struct state *s, const struct service *svc, 
         text_add(out->summary, sizeof out->summary, "; and its application fails its health check");
         return;
     }
+    if (!verdict_writes(s, svc)) { /* by an error that may be one of coord's login, so nobody accuses the server */
+        api_say(out, API_CRITICAL, "no node can write at primary %s, and its application fails its health check",
+                state_site_name(s, svc->primary));
+        api_way_out(out, "look at PostgreSQL's log there: the error that the nodes get starts no failover");
+        return;
+    }
     api_say(out, API_WARNING,
             "primary %s takes writes, but its application fails its health check; that alone starts no failover",
             state_site_name(s, svc->primary));

@@ -155,6 +155,19 @@ def coordinators_the_stream_and_the_application_are_missing_in_turn(stage: Stage
 
 
 @scenario(suite="on-call")
+def a_primary_that_refuses_every_login_is_not_said_to_take_writes(stage: Stage) -> None:
+    lab, server = stage.lab, stage.lab.server("site-a")
+    server.execute("ALTER DATABASE coord ALLOW_CONNECTIONS false")
+    server.execute("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'coord'")
+    lab.a.appctl("stop")
+    reader = Reader(stage).sees("no node can write at primary")
+    server.execute("ALTER DATABASE coord ALLOW_CONNECTIONS true")
+    reader.sees("fails its health check").types("takeover")
+    lab.await_ready()
+    stage.expect(reader.node.service()["primary"] == "site-a", "the service has stayed")
+
+
+@scenario(suite="on-call")
 def a_move_waits_for_its_standby_and_then_for_dns(stage: Stage) -> None:
     lab, reader = stage.lab, Reader(stage)
     right = lab.services_file.read_text(encoding="utf-8")
