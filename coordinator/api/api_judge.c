@@ -270,14 +270,14 @@ static void judge_application(const struct state *s, const struct service *svc, 
 {
     if (!verdict_application_fails(s, svc))
         return;
-    if (out->health == API_WARNING) { /* as in the lockout, when an application is most likely to be down */
-        text_add(out->summary, sizeof out->summary, "; and its application fails its health check");
+    if (!verdict_writes(s, svc)) { /* the error may be one of coord's own login, so nobody accuses the server */
+        api_say(out, API_CRITICAL, "no node can write at primary %s, and its application does not work either",
+                state_site_name(s, svc->primary));
+        api_way_out(out, "mend the error that coordctl status and PostgreSQL's log there show; it starts no failover");
         return;
     }
-    if (!verdict_writes(s, svc)) { /* by an error that may be one of coord's login, so nobody accuses the server */
-        api_say(out, API_CRITICAL, "no node can write at primary %s, and its application fails its health check",
-                state_site_name(s, svc->primary));
-        api_way_out(out, "look at PostgreSQL's log there: the error that the nodes get starts no failover");
+    if (out->health == API_WARNING) { /* as in the lockout, when an application is most likely to be down */
+        text_add(out->summary, sizeof out->summary, "; and its application fails its health check");
         return;
     }
     api_say(out, API_WARNING,

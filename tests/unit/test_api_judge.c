@@ -135,8 +135,6 @@ TEST_ON(an_application_that_nobody_reaches_is_told, struct core *k)
     assert_accepted(core_opinion(k, NODE_B, A, OPINION_UP, ROLE_PRIMARY, failed), k);
     assert_int_equal(judge(k)->health, API_OK); /* one still reaches it */
     assert_accepted(core_opinion(k, NODE_C, A, OPINION_UP, ROLE_PRIMARY, failed), k);
-    assert_int_equal(judge(k)->health, API_CRITICAL);
-    assert_says(judge(k)->summary, "no node can write at primary site-a, and its application fails");
     core_app(k)->views[A].opinions[0].canary = CANARY_WRITTEN;
     assert_int_equal(judge(k)->health, API_WARNING);
     assert_says(judge(k)->summary, "takes writes, but its application fails its health check");

@@ -149,3 +149,15 @@ TEST_ON(an_old_primary_is_not_offered_in_place_of_a_lost_standby, struct core *k
     assert_accepted(core_heard(k, NODE_B, false) && core_opinion(k, NODE_C, C, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_says(judge(k)->way_out, "none can take over now");
 }
+
+TEST_ON(no_warning_hides_that_neither_the_nodes_nor_the_application_can_work, struct core *k)
+{
+    for (node_id node = NODE_A; node <= NODE_C; node++)
+        assert_accepted(core_opinion(k, node, A, OPINION_UP, ROLE_PRIMARY, 1u << KIND_APPLICATION), k);
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_says(judge(k)->summary, "no node can write at primary site-a");
+    core_app(k)->last_failover_ms = k->now_ms;
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+}
