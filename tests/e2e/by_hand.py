@@ -89,9 +89,9 @@ def an_override_at_a_terminal_counts_only_for_the_primary_that_was_shown(stage: 
                         40, "the primary back")
     said = force_at_a_terminal(stage, "site-a", b"app", come_back)
     stage.expect("is not seen to serve" in said and "while you were asked" in said, "a primary that comes back voids it, too")
-    stage.lab.until(lambda: node.service()["lease"]["state"] == "live", 30, "its new lease, which would void the next confirmation")
+    stage.lab.until(lambda: node.service()["lease"]["state"] == "live", 30, "its new lease: the log refuses a move that names the epoch before")
     said = force_at_a_terminal(stage, "site-a", b"app")
-    stage.expect(said.startswith("0 ") and node.service()["primary"] == "site-a", "otherwise the name confirms it")
+    stage.expect(said.startswith("0 ") and node.service()["primary"] == "site-a", f"otherwise the name confirms it: ... {said[-120:]!r}")
 
 
 def fear_paused_guests(stage: Stage) -> None:
