@@ -265,7 +265,7 @@ static void judge_logins(const struct state *s, const struct service *svc, struc
                     svc->operation.id, state_site_name(s, svc->operation.to), svc->config.name);
 }
 
-/* PostgreSQL works but the application does not, for example after a reboot. That starts no failover. */
+/* The application does not work, for example after a reboot, and nobody accuses PostgreSQL. That starts no failover. */
 static void judge_application(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     if (!verdict_application_fails(s, svc))
