@@ -273,7 +273,8 @@ static void judge_application(const struct state *s, const struct service *svc, 
     if (!verdict_writes(s, svc)) { /* the error may be one of coord's own login, so nobody accuses the server */
         api_say(out, API_CRITICAL, "no node can write at primary %s, and its application does not work either",
                 state_site_name(s, svc->primary));
-        api_way_out(out, "mend the error that coordctl status and PostgreSQL's log there show; it starts no failover");
+        api_way_out(out, "if that lasts, mend the error that coordctl status or PostgreSQL's log there shows; it "
+                         "starts no failover");
         return;
     }
     if (out->health == API_WARNING) { /* as in the lockout, when an application is most likely to be down */
@@ -420,14 +421,14 @@ static bool lost_after_move(const struct service *svc)
            (verdict_counts_down(&svc->views[svc->primary]) || !lease_live(&svc->lease));
 }
 
-/* A step that follows the first write may stay open for hours, and must not hide worse news. */
+/* A step before the writes stop, or after the first write, may stay open for long, and must not hide worse news. */
 static void judge_move(const struct state *s, service_id service, const struct api_promises *promises,
                        struct api_judgement *out)
 {
     const struct service *svc = &s->services[service];
     bool seen_here = promises->glass_broken || promises->serving == SERVING_CLOSED;
 
-    if (operation_only_follows(&svc->operation) &&
+    if ((svc->operation.state == OPERATION_PREPARING || operation_only_follows(&svc->operation)) &&
         ((seen_here && judge_promises(s, service, promises, out)) || api_judge_rival(s, svc, out) ||
          api_judge_refusal(s, svc, promises, out))) {
         api_qualify_promote(s, svc, out);

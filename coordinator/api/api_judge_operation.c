@@ -28,6 +28,15 @@ void api_qualify_promote(const struct state *s, const struct service *svc, struc
         text_add(out->way_out, sizeof out->way_out, " (promote needs coordctl arm %s first)", svc->config.name);
 }
 
+/* The move's own first write counts too, because the probes report theirs a moment later. */
+static const char *writes_or_not(const struct state *s, const struct service *svc)
+{
+    const struct step_run *first = operation_run(&svc->operation, STEP_CANARY, SITE_NONE);
+    bool written = verdict_writes(s, svc) || (first != NULL && first->state == RUN_DONE && !verdict_no_writes(s, svc));
+
+    return written && lease_live(&svc->lease) && !partner_blocks(svc) ? "takes writes" : "is not seen to write";
+}
+
 static void judge_wait(const struct state *s, const struct operation *op, struct api_judgement *out)
 {
     const struct service *svc = &s->services[op->service];
@@ -37,13 +46,10 @@ static void judge_wait(const struct state *s, const struct operation *op, struct
     out->health = op->state == OPERATION_PREPARING || operation_only_checkpoints(op) ? API_WARNING : API_CRITICAL;
     out->only_a_step = operation_only_follows(op);
     if (op->state == OPERATION_PREPARING || operation_only_follows(op))
-        text_set(out->summary, sizeof out->summary, "%s takes writes; ",
-                 state_site_name(s, op->state == OPERATION_PREPARING ? op->from : op->to));
+        text_set(out->summary, sizeof out->summary, "%s %s; ", state_site_name(s, svc->primary), writes_or_not(s, svc));
     if (op->state == OPERATION_UNDOING) /* it may wait for hours, for a standby that is lost */
         text_set(out->summary, sizeof out->summary,
-                 "primary %s %s, and no failover can start: ", state_site_name(s, svc->primary),
-                 verdict_writes(s, svc) && lease_live(&svc->lease) && !partner_blocks(svc) ? "takes writes"
-                                                                                           : "is not seen to write");
+                 "primary %s %s, and no failover can start: ", state_site_name(s, svc->primary), writes_or_not(s, svc));
     text_add(out->summary, sizeof out->summary, "%s from %s to %s (operation %" PRIu64 ", %s) waits for %s",
              operation_kind_word(op->kind), state_site_name(s, op->from), state_site_name(s, op->to), op->id,
              operation_state_word(op->state), phrase_given(&wait.what) ? phrase_say(wait.what).text : "its next step");

@@ -161,3 +161,25 @@ TEST_ON(no_warning_hides_that_neither_the_nodes_nor_the_application_can_work, st
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_int_equal(judge(k)->health, API_CRITICAL);
 }
+
+TEST_ON(a_skipped_first_write_is_not_called_a_write, struct core *k)
+{
+    core_ready_to_follow(k);
+    assert_accepted(core_renew(k, true), k);
+    ((struct step_run *)operation_run(core_operation(k), STEP_CANARY, B))->state = RUN_SKIPPED;
+    assert_says(judge(k)->summary, "site-b is not seen to write; failover");
+}
+
+TEST_ON(a_switchover_that_prepares_does_not_hide_that_the_primary_refuses_writes, struct core *k)
+{
+    const struct api_promises refused = { .serving = SERVING_BY_LOG, .refused_ms = 60000 };
+
+    *core_operation(k) =
+        (struct operation){ .id = 7, .kind = OPERATION_SWITCHOVER, .state = OPERATION_PREPARING, .from = A, .to = B };
+    assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_WRITTEN), k);
+    assert_says(judge(k)->summary, "site-a takes writes; switchover");
+    assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_REFUSED), k);
+    assert_says(judge(k)->summary, "site-a is not seen to write; switchover");
+    assert_says(judge_with(k, refused)->summary, "PostgreSQL of site-a refuses all writes");
+    assert_int_equal(judge_with(k, refused)->health, API_CRITICAL);
+}
