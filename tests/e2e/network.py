@@ -127,7 +127,9 @@ def port_of_messages(stage: Stage, site: str) -> int:
     tried, other = ports_to_the_witness(stage, site)
     before = len(log.read_text(encoding="utf-8"))
     lab.network.shape(site, "site-c", forgotten_port=tried)
-    ended = lab.until(lambda: re.search(r"node=3 connection=(\w+) direction=out", log.read_text(encoding="utf-8")[before:]), 20, "one connection ends")
+    # A connection that was still in its handshake does not end: it fails to be made.
+    line = re.compile(r"node=3 connection=(\w+) (?:direction=out|reason=)")
+    ended = lab.until(lambda: line.search(log.read_text(encoding="utf-8")[before:]), 20, "one connection ends")
     lab.network.heal()
     (again,) = ports_to_the_witness(stage, site) - {other}
     return again if ended[1] == "messages" else other
