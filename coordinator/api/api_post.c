@@ -139,6 +139,11 @@ static struct api_submission start_of(const struct api_call *c, enum operation_k
     return submission;
 }
 
+static bool state_may_be_old(const struct api_call *c)
+{
+    return api_self(c->api).leader == 0 || api_self(c->api).behind;
+}
+
 /* The target is the primary already. After a drill, a failback may have meant another site (core/drill.h). */
 static void answer_unmoved(const struct api_call *c, const struct command_operation_start *start)
 {
@@ -153,7 +158,8 @@ static void answer_unmoved(const struct api_call *c, const struct command_operat
         api_refuse(c->x, STATUS_REFUSED, "coordctl status says how to choose between them",
                    "%s is the primary, but gets no lease: %s has stood in for it", state_site_name(c->s, start->to),
                    state_site_name(c->s, rival_stand_in(svc)));
-    else if (!c->api->hooks.place_known(c->api->hooks.ctx, c->service)) /* it may have missed a failover */
+    else if (state_may_be_old(c) ||
+             !c->api->hooks.place_known(c->api->hooks.ctx, c->service)) /* it may have missed a move */
         api_refuse_submission(c->x, STATUS_NO_LEADER, "nothing was done");
     else if (verdict_accuses_primary(svc))
         api_refuse(c->x, STATUS_REFUSED, "coordctl status says how to start it, or to move the service",
@@ -192,7 +198,7 @@ void api_promote(const struct api_call *c)
     } else if (start->kind == OPERATION_SWITCHOVER && switchover_target_refused(c->s, c->service, start->to, &why)) {
         api_refuse(c->x, STATUS_REFUSED, phrase_say(why).text, "%s is not prepared to take %s", in.site,
                    svc->config.name);
-    } else if (in.dry_run && (api_self(c->api).leader == 0 || api_self(c->api).behind)) {
+    } else if (in.dry_run && state_may_be_old(c)) {
         api_refuse(c->x, STATUS_NO_LEADER, "ask another node; coordctl status shows which are in contact",
                    "a dry run here would judge by an old state: this node knows no leader, or is behind it");
     } else if (in.dry_run) {

@@ -198,6 +198,11 @@ int ctl_drill_schedule(const struct ctl *ctl)
 
     if (answer == NULL)
         return exit_code;
+    if (ctl_node_is_stale(ctl)) {
+        json_free(answer);
+        return ctl_fail(ctl, STATUS_NO_LEADER, "ask another node",
+                        "this node has no leader, or is behind it, so it may not know the last check");
+    }
     if (ctl->json && all != NULL)
         ctl_print_json(ctl, all);
     else

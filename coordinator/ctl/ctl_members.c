@@ -74,15 +74,31 @@ int ctl_members_add(const struct ctl *ctl)
     return ctl_show(ctl, "/v1/members", body, print_done);
 }
 
+static bool is_named(const struct ctl *ctl, const struct json_t *node)
+{
+    return ctl_is(node, "name", ctl->operands[0]) ||
+           text_equal(ctl_format("%" PRId64, ctl_number(node, "id", 0)).text, ctl->operands[0]);
+}
+
 static bool is_asked_about_itself(const struct ctl *ctl)
 {
     struct json_t *status = ctl_try_get(ctl, "/v1/status");
-    const struct json_t *node = json_look(status, "node");
-    bool same = ctl_is(node, "name", ctl->operands[0]) ||
-                text_equal(ctl_format("%" PRId64, ctl_number(node, "id", 0)).text, ctl->operands[0]);
+    bool same = is_named(ctl, json_look(status, "node"));
 
     json_free(status);
     return same;
+}
+
+/* Whether the list still counts the vote. A node that has not applied the entry yet shows the member as it was. */
+static bool counts_vote(const struct ctl *ctl, const struct json_t *answer)
+{
+    const struct json_t *members = json_look(answer, "members");
+
+    for (size_t i = 0; i < json_item_count(members); i++)
+        if (is_named(ctl, json_item(members, i)) &&
+            (text_equal(ctl->sub, "remove") || !ctl_is(json_item(members, i), "role", "member")))
+            return true;
+    return json_look_bool(answer, "counts_old_vote");
 }
 
 /* Raft's list follows the log entry, after a handover if the node leads. If the node were stopped before that, the others might be no majority.
@@ -94,7 +110,7 @@ static int await_raft(const struct ctl *ctl, bool exits)
     (void)fflush(ctl->out);
     for (bool told = false;; (void)usleep(LOOK_MS * 1000)) {
         struct json_t *answer = ctl_try_get(ctl, "/v1/members");
-        bool answered = json_look(answer, "members") != NULL, counts = json_look_bool(answer, "counts_old_vote");
+        bool answered = json_look(answer, "members") != NULL, counts = counts_vote(ctl, answer);
         int64_t waited_ms = (clock_now_us() - t0_us) / 1000;
 
         json_free(answer);

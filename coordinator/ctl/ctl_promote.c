@@ -32,7 +32,8 @@ struct following {
     int64_t waits_since_us;
     int64_t checked_us; /* when `stale` was asked for */
     bool waits_said, lost_said, stale;
-    unsigned misses; /* looks in a row at which the node did not know the operation */
+    unsigned misses;           /* looks in a row at which the node did not know the operation */
+    char left[NAME_MAX_BYTES]; /* the site that a switchover leaves; empty: it is another kind of operation */
 };
 
 static void say_time(struct following *f)
@@ -149,6 +150,18 @@ static void say_aborted(struct following *f, const struct json_t *operation)
                   ctl_word(operation, "from"), ctl_word(operation, "to"), ctl_word(operation, "service"));
 }
 
+/* A step that was never tried has not failed: a person may decline one with `once` or `approve`. */
+static bool skipped_at_target(const struct json_t *operation)
+{
+    const struct json_t *steps = json_look(operation, "steps");
+
+    for (size_t i = 0; i < json_item_count(steps); i++)
+        if (ctl_is(json_item(steps, i), "state", "skipped") && json_look_int(json_item(steps, i), "attempt", 0) > 0 &&
+            ctl_is(json_item(steps, i), "site", ctl_word(operation, "to")))
+            return true;
+    return false;
+}
+
 /* An operation also ends as `done` when its steps were skipped. Returns how the operation was given up; NULL: it reached its goal. */
 static const char *given_up_how(const struct json_t *operation)
 {
@@ -156,6 +169,8 @@ static const char *given_up_how(const struct json_t *operation)
 
     if (ctl_is(operation, "runbook", "drill-teardown") && ctl_find(steps, "state", "skipped") != NULL)
         return "over, with something left behind,";
+    if (ctl_is(operation, "kind", "takeover") && !json_look_bool(operation, "gave_way") && skipped_at_target(operation))
+        return "over, with a step that did not succeed,"; /* the steps are all that was asked for */
     if (canary != NULL && !ctl_is(canary, "state", "done"))
         return "given up before the first write";
     return json_look_bool(operation, "gave_way") ? "given up for another move" : NULL;
@@ -167,6 +182,8 @@ static int look(struct following *f, const struct json_t *operation, int64_t id)
     bool done = ctl_is(operation, "state", "done");
     const char *given_up = done ? given_up_how(operation) : NULL;
 
+    if (ctl_is(operation, "kind", "switchover"))
+        text_set(f->left, sizeof f->left, "%s", ctl_word(operation, "from"));
     if (!f->ctl->json) {
         say_steps(f, operation);
         say_output(f, operation);
@@ -201,47 +218,53 @@ static void check_for_news(struct following *f, const struct ctl *quick)
     }
 }
 
-int ctl_follow(const struct ctl *ctl, int64_t id)
+static int follow(struct following *f, int64_t id)
 {
-    struct following f = { .ctl = ctl, .started_us = clock_now_us(), .checked_us = clock_now_us() };
+    const struct ctl *ctl = f->ctl;
     struct ctl quick = *ctl;
     int64_t patience_us = (ctl->timeout_ms > 0 ? ctl->timeout_ms : FOLLOW_TIMEOUT_MS_DEFAULT) * 1000;
     struct ctl_text target = ctl_format("/v1/operations/%" PRId64, id);
     bool answers = true;
 
     quick.timeout_ms = LOOK_MS;
-    while (clock_now_us() - f.started_us < patience_us) {
+    f->started_us = f->checked_us = clock_now_us();
+    while (clock_now_us() - f->started_us < patience_us) {
         struct error err = ERROR_NONE;
         int code = 0, ended = 0;
         struct json_t *operation = ctl_try(&quick, target.text, NULL, &code, &err);
 
-        f.misses = code == 404 && !f.stale ? f.misses + 1 : 0;
+        f->misses = code == 404 && !f->stale ? f->misses + 1 : 0;
         if (operation != NULL && code == 200)
-            ended = look(&f, operation, id);
-        else if (f.misses > MISSES_MAX)
+            ended = look(f, operation, id);
+        else if (f->misses > MISSES_MAX)
             ended = 1 + ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl status",
                                  "operation %" PRId64 " is not known here: newer operations may have replaced it", id);
-        else if (code != 404 && !f.lost_said && !ctl->json) {
-            say_time(&f);
+        else if (code != 404 && !f->lost_said && !ctl->json) {
+            say_time(f);
             ctl_print(ctl, "this node does not answer (%s); the operation goes on without it\n",
                       operation != NULL ? ctl_word(operation, "message") : err.text);
-            f.lost_said = true;
+            f->lost_said = true;
         }
         json_free(operation);
         if (ended > 0)
             return ended - 1;
         answers = code == 200 || code == 404;
         if (answers) /* a node that lags may not know the operation yet */
-            check_for_news(&f, &quick);
+            check_for_news(f, &quick);
         (void)usleep(FOLLOW_MS * 1000);
     }
-    if (f.stale || !answers)
+    if (f->stale || !answers)
         return ctl_fail(ctl, STATUS_TIMED_OUT, ctl_format("coordctl report %" PRId64 " at another node", id).text,
                         "this node %s, so it cannot tell how operation %" PRId64 " went",
                         answers ? "gets no news from a leader" : "does not answer", id);
     return ctl_fail(ctl, STATUS_TIMED_OUT,
                     ctl_format("coordctl report %" PRId64 ", or coordctl status --watch", id).text,
                     "operation %" PRId64 " has not ended yet, and continues in the cluster", id);
+}
+
+int ctl_follow(const struct ctl *ctl, int64_t id)
+{
+    return follow(&(struct following){ .ctl = ctl }, id);
 }
 
 /* What a person's confirmation refers to. */
@@ -313,8 +336,9 @@ static void print_message(const struct ctl *ctl, const struct json_t *answer)
 }
 
 /* POSTs `body`, which it takes, to a path below the service, and follows the operation that this starts to its end. */
-static int start(const struct ctl *ctl, const char *path, struct json_t *body)
+static int start_following(struct following *f, const char *path, struct json_t *body)
 {
+    const struct ctl *ctl = f->ctl;
     int exit_code;
     struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, path).text, body, &exit_code);
     int64_t operation;
@@ -330,7 +354,12 @@ static int start(const struct ctl *ctl, const char *path, struct json_t *body)
         ctl_print(ctl, "operation %" PRId64 ": %s\n  (Ctrl-C ends only this display; the operation goes on)\n",
                   operation, ctl_word(answer, "message"));
     json_free(answer);
-    return follows ? ctl_follow(ctl, operation) : CTL_OK;
+    return follows ? follow(f, operation) : CTL_OK;
+}
+
+static int start(const struct ctl *ctl, const char *path, struct json_t *body)
+{
+    return start_following(&(struct following){ .ctl = ctl }, path, body);
 }
 
 static struct json_t *site_body(const struct ctl *ctl, const char *site)
@@ -341,20 +370,53 @@ static struct json_t *site_body(const struct ctl *ctl, const char *site)
     return body;
 }
 
+/* A script may restart the old primary's host next. With replication: sync, nobody can write before that server is a standby. */
+static int await_commits(const struct ctl *ctl, const char *from, int64_t began_us)
+{
+    int64_t patience_ms = ctl->timeout_ms > 0 ? ctl->timeout_ms : COMMITS_MS_DEFAULT;
+
+    do {
+        struct json_t *service = ctl_try_get(ctl, ctl_service_path(ctl, "").text);
+        const struct json_t *replication = json_look(service, "replication");
+        bool pass = replication != NULL && !json_look_bool(replication, "commits_wait");
+
+        json_free(service);
+        if (pass)
+            return CTL_OK;
+        (void)usleep(FOLLOW_MS * 1000);
+    } while (clock_now_us() - began_us < patience_ms * 1000);
+    (void)fprintf(
+        ctl->err,
+        "coordctl: the service is at that site, but no standby is seen to confirm its writes: keep %s running, and "
+        "see coordctl status\n",
+        from);
+    return CTL_TIMED_OUT;
+}
+
 int ctl_promote(const struct ctl *ctl)
 {
+    struct following f = { .ctl = ctl };
+    int exit_code;
+
+    if (ctl->force == NULL && ctl->confirm != NULL) /* it would confirm nothing, whichever service it names */
+        return ctl_usage(ctl, "promote: --confirm belongs to --force");
     if (ctl->force != NULL && ctl->confirm == NULL) {
         struct ctl_text what =
             ctl_format("You override %s for service %s. If you are wrong, you lose what these gates protect.",
                        ctl->force, ctl->service);
-        int exit_code = ctl->interactive
-                            ? ctl_confirm(ctl, what.text)
-                            : ctl_usage(ctl, "promote: --force without a terminal needs --confirm %s", ctl->service);
 
+        exit_code = ctl->interactive
+                        ? ctl_confirm(ctl, what.text)
+                        : ctl_usage(ctl, "promote: --force without a terminal needs --confirm %s", ctl->service);
         if (exit_code != CTL_OK)
             return exit_code;
     }
-    return start(ctl, "/promote", site_body(ctl, ctl->operands[0]));
+    exit_code = start_following(&f, "/promote", site_body(ctl, ctl->operands[0]));
+    if (exit_code != CTL_OK || ctl->dry_run || ctl->no_wait)
+        return exit_code;
+    if (f.started_us == 0) /* nothing was begun: a script repeats the command that has timed out */
+        return await_commits(ctl, "the other servers", clock_now_us());
+    return f.left[0] != '\0' ? await_commits(ctl, f.left, clock_now_us()) : CTL_OK;
 }
 
 int ctl_takeover(const struct ctl *ctl)
@@ -416,29 +478,6 @@ static int await_ready(const struct ctl *ctl, const char *site, bool or_leads, i
             (void)usleep(FOLLOW_MS * 1000);
     }
     return ready ? CTL_OK : -1;
-}
-
-/* A script may restart the old primary's host next. With replication: sync, nobody can write before that server is a standby. */
-static int await_commits(const struct ctl *ctl, const char *from, int64_t began_us)
-{
-    int64_t patience_ms = ctl->timeout_ms > 0 ? ctl->timeout_ms : COMMITS_MS_DEFAULT;
-
-    do {
-        struct json_t *service = ctl_try_get(ctl, ctl_service_path(ctl, "").text);
-        const struct json_t *replication = json_look(service, "replication");
-        bool pass = replication != NULL && !json_look_bool(replication, "commits_wait");
-
-        json_free(service);
-        if (pass)
-            return CTL_OK;
-        (void)usleep(FOLLOW_MS * 1000);
-    } while (clock_now_us() - began_us < patience_ms * 1000);
-    (void)fprintf(
-        ctl->err,
-        "coordctl: the service is at that site, but no standby is seen to confirm its writes: keep %s running, and "
-        "see coordctl status\n",
-        from);
-    return CTL_TIMED_OUT;
 }
 
 static int move(const struct ctl *ctl, const char *from, const char *to, bool sync)
@@ -512,6 +551,8 @@ int ctl_operation_action(const struct ctl *ctl)
     if (ctl->fenced && (ctl->reason == NULL || ctl->confirm == NULL))
         return ctl_usage(
             ctl, "approve --fenced: you vouch that the old primary is off: add --reason \"WHY\" --confirm SERVICE");
+    if (!ctl->fenced && ctl->confirm != NULL)
+        return ctl_usage(ctl, "approve: --confirm belongs to --fenced");
     if (skip && ctl->reason == NULL)
         return ctl_usage(ctl, "skip: add --reason \"WHY\"");
     body = ctl_body(ctl);

@@ -119,6 +119,8 @@ TEST(an_option_of_another_command_is_refused)
         assert_string_equal(out, "");
     }
     assert_int_equal(run_line("members demote b1 --confirm a1"), 2);
+    assert_int_equal(run_line("promote site-b --confirm other"), 2);
+    assert_int_equal(run_line("approve 7 --confirm other"), 2);
     assert_int_equal(run_line("members demote b1 --dry-run"), 2);
     assert_says(err, "coordctl: members demote: --dry-run is not an option of this command\n");
     assert_int_equal(run("status"), 0);

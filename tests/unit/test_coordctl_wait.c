@@ -73,6 +73,34 @@ TEST(a_switchover_does_not_succeed_while_clients_wait_for_the_old_primary)
     assert_says(err, "keep the other servers running");
 }
 
+TEST(nor_does_a_promotion_that_has_become_a_switchover)
+{
+    api_fixture_begin(FIXTURE_READY);
+    change_services("replication: async\n", "replication: sync\n");
+    assert_int_equal(run("promote", "site-b", "--timeout", "4s"), 4);
+    assert_says(err, "keep site-a running");
+    assert_int_equal(run("promote", "site-b", "--timeout", "1s"), 4);
+}
+
+TEST(a_takeover_whose_step_was_given_up_does_not_succeed)
+{
+    api_fixture_begin(FIXTURE_NO_DNS);
+    change_services("on_failure: retry", "on_failure: continue");
+    assert_int_equal(run("takeover"), 1);
+    assert_says(out, "is over, with a step that did not succeed, after");
+}
+
+TEST(a_node_that_is_behind_vouches_for_nothing)
+{
+    api_fixture_begin(FIXTURE_BEHIND);
+    assert_int_equal(run("members", "demote", "b1", "--timeout", "3s"), 4);
+    assert_says(err, "Raft may still need the vote of node b1");
+    assert_int_equal(run("members", "remove", "b1", "--timeout", "3s"), 4);
+    assert_says(err, "Raft may still need the vote of node b1");
+    assert_int_equal(run("failback"), 3);
+    assert_int_equal(run("drill", "schedule"), 3);
+}
+
 TEST(a_dry_run_ends_as_the_apply_would)
 {
     api_fixture_begin(FIXTURE_STUCK);
