@@ -201,26 +201,34 @@ static void end_without_answer(const char *what)
 
 /* pglogical's worker confirms a commit whatever it is asked, and its publisher would never send that commit to the new primary. Only a crash ends the worker
  * in time. An origin without a position has no publisher: pg_squeeze uses one to recognize its own WAL. */
-static void crash_if_a_publisher_would_be_told(void)
+static bool publisher_would_be_told(void)
 {
-    if (is_extension_subscriber() && replorigin_get_progress(replorigin_session_origin, false) != InvalidXLogRecPtr)
+    return is_extension_subscriber() && replorigin_get_progress(replorigin_session_origin, false) != InvalidXLogRecPtr;
+}
+
+/* A cancel does not end the wait of such a worker, since it would crash a healthy server. */
+static bool partner_confirms(XLogRecPtr lsn)
+{
+    bool must_wait = publisher_would_be_told();
+
+    if (guard_partner_await(lsn, !must_wait))
+        return true;
+    if (must_wait)
         elog(PANIC,
              "lease_guard: the standby did not confirm while \"%s\" was committing; the server restarts, so that its "
              "publisher gets no confirmation",
              MyBgworkerEntry->bgw_name);
+    return false;
 }
 
 /* `lsn`: where the commit record ends. 0: the commit rests on what others have written, or its end is not known. */
 static void check_after(XLogRecPtr lsn)
 {
     pg_atomic_fetch_add_u64(&guard->commits, 1);
-    if (guard_partner_required() && !needs_no_partner &&
-        !guard_partner_await(lsn != 0 ? lsn : guard_holding_inserted())) {
-        crash_if_a_publisher_would_be_told();
+    if (guard_partner_required() && !needs_no_partner && !partner_confirms(lsn != 0 ? lsn : guard_holding_inserted()))
         end_without_answer("the standby did not confirm");
-    } else if (unlikely(!guard_passes())) {
+    else if (unlikely(!guard_passes()))
         end_without_answer("the lease ended");
-    }
 }
 
 static void on_xact(XactEvent event, void *arg)

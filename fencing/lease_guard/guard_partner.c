@@ -121,11 +121,11 @@ static bool may_answer(XLogRecPtr lsn)
 }
 
 /* PostgreSQL has usually waited already, so the first check succeeds. */
-bool guard_partner_await(XLogRecPtr lsn)
+bool guard_partner_await(XLogRecPtr lsn, bool interruptible)
 {
     XLogFlush(lsn); /* synchronous_commit = off has not flushed, and only flushed WAL is sent */
     for (long pause_us = PAUSE_FIRST_US; !may_answer(lsn); pause_us = Min(pause_us * 3 / 2, PAUSE_MAX_US)) {
-        if (!guard_passes() || ProcDiePending || QueryCancelPending)
+        if (!guard_passes() || (interruptible && (ProcDiePending || QueryCancelPending)))
             return false;
         pg_usleep(pause_us);
     }

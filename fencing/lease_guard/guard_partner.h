@@ -28,7 +28,8 @@ extern void guard_partner_renewed(int64 t0_us);
 extern bool guard_partner_required(void);
 /* Commits need a partner, and the order names none. */
 extern bool guard_partner_missing(void);
-/* Waits until the partner has flushed up to `lsn`, or is no longer required. False: the lease or the session has ended first. */
-extern bool guard_partner_await(XLogRecPtr lsn);
+/* Waits until the partner has flushed up to `lsn`, or is no longer required. False: the lease has ended first, or, if `interruptible`, the session was
+ * canceled or terminated. */
+extern bool guard_partner_await(XLogRecPtr lsn, bool interruptible);
 
 #endif

@@ -217,6 +217,17 @@ class PartnerTest(unittest.TestCase):
         self.primary.run_in_worker("SELECT pg_replication_origin_session_setup('o')")  # it would now confirm where it has been
         wait_until(lambda: "test worker LG001" in self.primary.log()[since:], "the worker is refused")
 
+    def test_a_cancel_of_that_subscriber_crashes_nothing(self):
+        self.prepare_workers()
+        self.standby.stop()
+        since, before = len(self.primary.log()), self.rows()
+        self.primary.run_in_worker(APPLIES)
+        wait_until(lambda: self.rows() > before, "the commit is through PostgreSQL")
+        self.assertEqual(self.primary.sql("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE backend_type = 'test worker'"), [(True,)])
+        self.standby.start()
+        wait_until(lambda: self.renew() and not self.primary.sql("SELECT 1 FROM pg_stat_activity WHERE backend_type = 'test worker'"), "the worker ends")
+        self.assertNotIn("was committing", self.primary.log()[since:])
+
     def test_without_a_partner_writes_are_refused_but_for_the_canary(self):
         self.tell("", 1)
         self.canary("postgres")
