@@ -1,5 +1,5 @@
 /* In order: the names of the files; term and vote; the newest snapshot; the closed segments, which must connect; the open ones, which go on
- * from there; then whether all of that reaches as far as the receipt says. */
+ * from there; then whether all of that reaches as far as the receipt says. Older snapshots are removed last. */
 #include "raft/storage_check.h"
 
 #include "base/bytes.h"
@@ -441,6 +441,25 @@ static enum status files_list(struct check *c)
     return status;
 }
 
+/* If libraft fails to read the newest snapshot, it silently loads an older one, and numbers the open segments from there: that loses entries for good. */
+static enum status older_snapshots_remove(struct check *c)
+{
+    char path[PATH_MAX];
+    DIR *dir = opendir(c->dir);
+    if (dir == NULL)
+        return error_set(c->err, STATUS_FAILED, "%s: %m", c->dir);
+    enum status status = disk_sync_directory(c->dir, c->err); /* the newest must last */
+    for (const struct dirent *e; status == STATUS_OK && (e = entry_next(c, dir, &status)) != NULL;) {
+        struct file f;
+        snprintf(path, sizeof path, "%s/%s", c->dir, e->d_name);
+        if ((snapshot_name(e->d_name, "", &f) || snapshot_name(e->d_name, ".meta", &f)) &&
+            snapshot_newer(&c->snapshot, &f))
+            status = disk_file_remove(path, c->err);
+    }
+    closedir(dir);
+    return status;
+}
+
 enum status storage_check(const char *raft_dir, const struct receipt_content *told, struct receipt_content *found,
                           struct error *err)
 {
@@ -461,5 +480,5 @@ enum status storage_check(const char *raft_dir, const struct receipt_content *to
         return error_set(err, STATUS_CORRUPT,
                          "%s: the log ends at entry %" PRIu64 ", and this node has acknowledged entry %" PRIu64,
                          raft_dir, c.last, told->last_index);
-    return STATUS_OK;
+    return c.snapshot.name[0] != '\0' ? older_snapshots_remove(&c) : STATUS_OK;
 }

@@ -346,6 +346,20 @@ TEST(a_snapshot_replaces_a_longer_log_that_contradicts_it)
     shell("! ls %s/node/raft | grep -q '^0\\|^open'", row_dir);
 }
 
+TEST(libraft_is_left_no_older_snapshot_to_fall_back_on)
+{
+    struct storage_uv storage;
+    struct error err = ERROR_NONE;
+
+    snprintf(row_dir, sizeof row_dir, "%s/older", cluster.dir);
+    shell("cp -a --sparse=always %s %s", cluster.nodes[1].dir, row_dir);
+    shell("test $(ls %s/node/raft | grep -c ^snapshot) -ge 4", row_dir);
+    const char *newest = path_of(SNAPSHOT_META);
+    assert_int_equal(storage_uv_open(&storage, row_dir, &err), STATUS_OK);
+    storage_uv_close(&storage);
+    shell("test $(ls %s/node/raft | grep -c ^snapshot) -eq 2 && test -e %s", row_dir, newest);
+}
+
 TEST(a_quarantined_directory_is_kept_and_out_of_the_way)
 {
     struct storage_identity identity;
