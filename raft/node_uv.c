@@ -329,15 +329,14 @@ static void on_receipt_failed(void *ctx, const char *reason)
     on_fatal(ctx, text);
 }
 
-/* Brings the receipt up to what libraft wrote just before a crash, before this node talks to any peer. */
+/* Brings the receipt up to what libraft wrote just before a crash, before this node talks to any peer. It is written even if it reads the same: after a
+ * failed sync it may be only in the page cache. */
 static enum status receipt_make(struct node_uv *n, struct error *err)
 {
     const struct receipt_content *found = &n->storage.metadata;
     if (receipt_open(&n->receipt, n->storage.receipt_path, on_receipt_failed, n, err) != STATUS_OK)
         return err->status;
-    int wrong = 0;
-    if (found->metadata_version > n->receipt.content.metadata_version)
-        wrong = receipt_term(&n->receipt, found->metadata_version, found->term, found->vote);
+    int wrong = receipt_term(&n->receipt, found->metadata_version, found->term, found->vote);
     receipt_stored(&n->receipt, found->last_index);
     return wrong == 0 ? STATUS_OK : error_set(err, STATUS_FAILED, "%s: %s", n->storage.receipt_path, strerror(wrong));
 }
@@ -479,11 +478,12 @@ enum status node_uv_start(struct node_uv *n, struct error *err)
     if (transport_listen(n->transport, err) != STATUS_OK)
         return error_wrap(err, "node %" PRIu64, n->storage.identity.id);
     if (rnode_start(n->rnode, err) != STATUS_OK)
-        return error_wrap(err,
-                          "node %" PRIu64
-                          ", directory %s (if every start fails so: move it away, remove this node from the "
-                          "cluster and add it under a new id)",
-                          n->storage.identity.id, TEXT_SHORT(n->storage.raft_dir, 200));
+        return error_wrap(
+            err,
+            "node %" PRIu64
+            ", directory %s (if the disk is sound and every start fails so: move it away, remove this node from the "
+            "cluster and add it under a new id)",
+            n->storage.identity.id, TEXT_SHORT(n->storage.raft_dir, 200));
     messages_start(n->raft_messages);
     messages_start(n->messages);
     return STATUS_OK;

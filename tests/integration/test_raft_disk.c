@@ -247,6 +247,26 @@ TEST(a_disk_that_cannot_be_read_is_no_damage)
     cluster_expect_all(1);
 }
 
+/* Or libraft's term could get two writes ahead of the receipt on the disk, which looks like damage. */
+TEST(a_start_goes_no_further_until_the_receipt_is_synced)
+{
+    char text[4096];
+
+    if (!possible)
+        skip();
+    cluster_start_all();
+    cluster_leader();
+    cluster_put(1, 0);
+    cluster_expect_all(1);
+    cluster_kill(1);
+    fault_disk_order(&disks[1], NULL, 0, "fail %d", EIO);
+    assert_int_equal(cluster_start_refused(1, text, sizeof text), 1);
+    assert_non_null(strstr(text, "node/receipt: Input/output error"));
+    fault_disk_order(&disks[1], NULL, 0, "fail 0");
+    cluster_start(1);
+    cluster_expect_all(1);
+}
+
 int main(void)
 {
     possible = cluster_own_network() && fault_disk_possible();
