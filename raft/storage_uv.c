@@ -53,6 +53,14 @@ static enum status condemned_check(const struct storage_uv *storage, struct erro
     return error_set(err, STATUS_CORRUPT, "%s: %s" STORAGE_WAY_OUT, storage->condemned_path, text);
 }
 
+/* `coordd recover --state` puts the old log aside before it writes the new one. A quarantine would take away the states that it needs. */
+static const char *recovery_hint(const struct storage_uv *storage)
+{
+    char aside[PATH_MAX + 32];
+    snprintf(aside, sizeof aside, "%s.%" PRIu64, storage->raft_dir, storage->generation.number - 1);
+    return access(aside, F_OK) == 0 ? "if `coordd recover --state` was interrupted, run it again; otherwise " : "";
+}
+
 static enum status log_check(struct storage_uv *storage, struct error *err)
 {
     struct receipt_content told, found;
@@ -63,7 +71,7 @@ static enum status log_check(struct storage_uv *storage, struct error *err)
         status = storage_check(storage->raft_dir, &told, &found, err);
     if (status == STATUS_CORRUPT) {
         struct error what = *err;
-        return error_set(err, STATUS_CORRUPT, "%s" STORAGE_WAY_OUT, what.text);
+        return error_set(err, STATUS_CORRUPT, "%s%s" STORAGE_WAY_OUT, recovery_hint(storage), what.text);
     }
     storage->metadata = found;
     return status;

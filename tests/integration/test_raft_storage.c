@@ -387,6 +387,8 @@ TEST(a_recovery_says_when_its_state_cannot_be_written)
     assert_true(setrlimit(RLIMIT_FSIZE, &before) == 0 && signal(SIGXFSZ, SIG_DFL) != SIG_ERR);
     assert_int_equal(status, STATUS_FAILED);
     assert_says(err.text, "writing a snapshot failed");
+    assert_int_equal(storage_uv_open(&(struct storage_uv){ 0 }, cluster.nodes[1].dir, &err), STATUS_CORRUPT);
+    assert_says(err.text, "was interrupted, run it again");
     assert_int_equal(storage_uv_recover(cluster.nodes[1].dir, &recovery, &err), STATUS_OK);
 }
 
