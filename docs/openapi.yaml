@@ -17,6 +17,7 @@ info:
       `coord:node:ID` (a node may look, as a viewer does). Without a certificate, and on a port in the open, a caller is nobody.
     - In its first moments, at most 3 s, a node does not know yet what the others decided while it was away: it answers 503 `no_leader`.
     - A POST takes its keys from the body. With a query that this file does not name, it is answered 400 and does nothing.
+    - A POST with the header `Origin` is answered 403: a browser would show its user's certificate on behalf of any web page.
     - HEAD is answered as GET is, without the body. A method that a path does not have is answered 405 with `Allow`, whoever asks.
     - A role that does not suffice is answered 403, counted (`coord_api_refused_total`) and logged; a certificate that is not valid here ends the TLS handshake.
     - On the port a name has 16 connections, and 8 of them may follow the events; whoever has all of them is answered 429, also counted and logged. Viewers and nodes together get half of the node's time, and wait beyond that.

@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 /* Upper bound of a request without its body, including the framing that no callback counts: chunk sizes and extensions, empty lines. */
 #define FRAME_MAX_BYTES (HTTP_TARGET_MAX_BYTES + HTTP_HEADERS_MAX_BYTES + 65536)
@@ -191,7 +192,7 @@ static int on_message_begin(llhttp_t *parser)
 {
     struct connection *c = parser->data;
 
-    c->target_bytes = c->header_bytes = c->body_bytes = 0;
+    c->target_bytes = c->header_bytes = c->body_bytes = c->field_bytes = 0;
     c->request_complete = c->head = false;
     return HPE_OK;
 }
@@ -216,6 +217,28 @@ static int on_header_bytes(llhttp_t *parser, const char *at, size_t length)
     c->header_bytes += length + 2; /* what stands between field and value, and the line's end */
     if (c->header_bytes > HTTP_HEADERS_MAX_BYTES)
         return parser_refuse(c, 431, "the header is too long");
+    return HPE_OK;
+}
+
+static int on_field(llhttp_t *parser, const char *at, size_t length)
+{
+    struct connection *c = parser->data;
+
+    if (c->field_bytes + length <= sizeof c->field)
+        memcpy(c->field + c->field_bytes, at, length);
+    c->field_bytes += length;
+    return on_header_bytes(parser, at, length);
+}
+
+/* A browser shows its user's certificate whichever page makes it send a request. With a POST it always sends Origin, and other clients never do. */
+static int on_field_complete(llhttp_t *parser)
+{
+    struct connection *c = parser->data;
+    bool origin = c->field_bytes == sizeof c->field && strncasecmp(c->field, "origin", sizeof c->field) == 0;
+
+    c->field_bytes = 0;
+    if (origin && parser->method != HTTP_GET && parser->method != HTTP_HEAD)
+        return parser_refuse(c, 403, "a web page may look, and change nothing: the request has the header Origin");
     return HPE_OK;
 }
 
@@ -267,7 +290,8 @@ static int on_message_complete(llhttp_t *parser)
 
 const llhttp_settings_t http_parser_settings = { .on_message_begin = on_message_begin,
                                                  .on_url = on_url,
-                                                 .on_header_field = on_header_bytes,
+                                                 .on_header_field = on_field,
+                                                 .on_header_field_complete = on_field_complete,
                                                  .on_header_value = on_header_bytes,
                                                  .on_headers_complete = on_headers_complete,
                                                  .on_body = on_body,

@@ -47,6 +47,8 @@ struct connection {
     int refusal; /* HTTP code that a parser callback wants; 0: none */
     const char *refusal_text;
     size_t target_bytes, header_bytes, request_bytes, body_bytes, body_capacity;
+    char field[sizeof "origin" - 1]; /* the name of the header that is being read, if it is no longer */
+    size_t field_bytes;
     struct http_target target;
     char *body;
     uint8_t *ahead; /* what came after this request; NULL: nothing */

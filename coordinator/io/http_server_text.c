@@ -105,6 +105,7 @@ void http_refusal_body(int code, const char *message, char *out, size_t capacity
 {
     (void)snprintf(out, capacity_bytes, "{\"status\":\"%s\",\"message\":\"%s\",\"fix\":null}\n",
                    code == 408   ? "timed_out"
+                   : code == 403 ? "refused"
                    : code == 429 ? "full"
                                  : "invalid",
                    message);

@@ -26,6 +26,24 @@ TEST(a_request_reaches_the_handler_with_its_parts_and_its_peer)
     assert_int_equal(peer_uid, getuid());
 }
 
+TEST(a_web_page_may_look_and_change_nothing)
+{
+    int fd;
+
+    begin((struct http_server_options){ 0 });
+    assert_says(whole("POST /a HTTP/1.1\r\nHost: h\r\nOrigin: https://example.org\r\n\r\n"), "\"status\":\"refused\"");
+    fd = dial();
+    assert_true(put(fd, "POST /a HTTP/1.1\r\nori", 21));
+    for (int i = 0; i < 20; i++)
+        (void)uv_run(&loop, UV_RUN_NOWAIT);
+    assert_true(put(fd, "gin: null\r\n\r\n", 13));
+    assert_says(get_until(fd, NULL), "HTTP/1.1 403 ");
+    (void)close(fd);
+    assert_int_equal(handled, 0);
+    assert_says(whole("GET /a HTTP/1.1\r\nOrigin: null\r\nConnection: close\r\n\r\n"), "200 OK");
+    assert_says(whole("POST /a HTTP/1.1\r\nOriginal: 1\r\nOrigi: 1\r\nConnection: close\r\n\r\n"), "200 OK");
+}
+
 TEST(the_loop_gets_a_turn_between_many_connections)
 {
     static const char request[] = "GET /a HTTP/1.1\r\nHost: h\r\n\r\n";
