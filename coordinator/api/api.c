@@ -216,6 +216,11 @@ static void on_follower_gone(void *ctx)
     free(f);
 }
 
+void api_certificates_read(struct api *api)
+{
+    http_server_check_again(api->http);
+}
+
 void api_applied(struct api *api)
 {
     for (struct follower *f = api->followers, *next; f != NULL; f = next) {

@@ -151,6 +151,8 @@ void api_host_finding(const struct api *api, const char *service, char *out, siz
 void api_say_status(const struct api *api, service_id service, char *out, size_t capacity_bytes);
 /* Sends new events to the clients that follow them, and answers the requests that waited for an entry. */
 void api_applied(struct api *api);
+/* The port's TLS context was reloaded: closes the connections whose authority is gone. */
+void api_certificates_read(struct api *api);
 /* Closes the socket and every connection; `closed` fires when all is gone, and every submission has been answered (cancel those first,
  * or after: each must still call its `done`). Frees the api before it. */
 void api_destroy(struct api *api, void (*closed)(void *ctx), void *ctx);

@@ -36,6 +36,8 @@ static void reload(struct daemon *d, const char *why)
         log_event(LOG_LEVEL_ERROR, "certificates_not_read", "node=%s because=%s error=%s action=%s", daemon_name(d),
                   why, err.text, "those read before stay in force");
     text_set(d->tls_error, sizeof d->tls_error, "%s", err.text);
+    if (d->api != NULL)
+        api_certificates_read(d->api);
     say_expiry(d);
 }
 

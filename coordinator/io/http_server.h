@@ -79,6 +79,8 @@ enum status http_server_listen(struct http_server *server, const char *socket_pa
  * applies to new connections. */
 enum status http_server_listen_tcp(struct http_server *server, const char *address, struct tls_context *tls,
                                    struct error *err);
+/* After such a reload: closes the connections whose authority is gone, which would otherwise keep their places while they are silent. */
+void http_server_check_again(struct http_server *server);
 /* Stops listening, removes the socket file and closes every connection (streams get on_gone). When the last handle is closed and the last exchange
  * is answered, frees the server and calls `closed`. So http_answer itself may call `closed`. */
 void http_server_destroy(struct http_server *server, void (*closed)(void *ctx), void *ctx);

@@ -310,6 +310,13 @@ static bool still_believed(struct connection *c, bool by_clock)
     return false;
 }
 
+void http_server_check_again(struct http_server *s)
+{
+    for (struct connection *c = s->connections; c != NULL; c = c->next)
+        if (c->phase != HANDSHAKING && c->phase != CLOSING)
+            (void)still_believed(c, false);
+}
+
 /* A request waits in the socket while this process is frozen, and its client may have given up long ago. On a Unix socket a close shows as POLLHUP, and a
  * half-close does not. Over TLS a client sends its request only after this process has answered the handshake. */
 static bool client_has_left(const struct connection *c)
@@ -374,6 +381,8 @@ static void hand_over(struct connection *c)
     c->server->handler(c->server->ctx, x, &c->request);
     if (is_reader(c))
         charge_readers(c->server, begun_us, wire_bytes);
+    if (c->phase == STREAMING && (c->peer_ended || c->ahead != NULL || channel_resume(c->channel) != STATUS_OK))
+        http_connection_close(c); /* nothing is read any more, so the peer's end would never be noticed */
 }
 
 /* The request is complete. */
@@ -479,7 +488,7 @@ static void connection_next(struct connection *c)
     }
     if (c->phase == CLOSING || c->ahead != NULL)
         return;
-    if (c->peer_ended && (wants(c) || c->phase == STREAMING))
+    if (c->peer_ended && wants(c))
         http_connection_close(c);
     else if (!c->peer_ended && (c->keep_alive || c->phase == STREAMING) && channel_resume(c->channel) != STATUS_OK)
         http_connection_close(c);

@@ -263,6 +263,15 @@ class Api(support.LabTest):
         link.close()
         return str(answer.status), answer.headers
 
+    def stream_without_events(self, node):
+        bob = ssl.create_default_context(cafile=self.authority / "authority.crt")
+        bob.load_cert_chain(self.authority / "bob/client.crt", self.authority / "bob/client.key")
+        link = http.client.HTTPSConnection(node.api, context=bob, timeout=20)
+        link.request("GET", "/v1/events?follow=1&since=1000000")
+        answer = self.enterContext(link.getresponse())
+        self.assertEqual(answer.status, 200)
+        return answer
+
     def test_a_new_authority_holds_for_the_api_without_a_restart(self):
         self.start(*self.nodes)
         node, other = self.nodes[0], self.work / "other"
@@ -274,6 +283,7 @@ class Api(support.LabTest):
         self.assertEqual(code, 1)
         self.assertIn("is not accepted", err)  # carol belongs to another cluster
         node.await_log("event=api_connection_refused ")
+        silent = self.stream_without_events(node)
         self.pki("node", str(other), node.name, "--id", str(node.me.id), "--address", node.me.address)
         for file in ("node.crt", "node.key", "authority.crt"):
             shutil.copy2(other / node.name / file, node.certificates / file)
@@ -281,6 +291,8 @@ class Api(support.LabTest):
         since = node.log.stat().st_size
         node.child.popen.send_signal(signal.SIGHUP)
         node.await_log("event=certificates_read ", since)
+        with self.assertRaises(http.client.IncompleteRead):  # or a thief would keep its place
+            silent.read()
         code, out, err = self.ctl("carol", [node], "status", pki=other)
         self.assertEqual(code, 0, err)
         code, out, err = self.ctl("alice", [node], "status")

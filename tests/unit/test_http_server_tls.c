@@ -251,6 +251,12 @@ TEST(a_stream_ends_with_a_peer_that_has_ended_before_it_began)
     http_answer(kept, 200, "text/plain", "late", 4);
     pump_until(NULL, &gone, 1);
     leave();
+    server->readers_due_us = clock_now_us() + 500000; /* or while it waited for its turn */
+    meet(bob, 0);
+    say("GET /stream HTTP/1.1\r\nHost: h\r\n\r\n");
+    tls_end(peer.tls);
+    wait_for(NULL);
+    leave();
 }
 
 TEST(the_kernel_notices_a_peer_that_has_vanished)
@@ -304,14 +310,16 @@ TEST(an_open_connection_ends_with_its_authority)
     changing = tls_fixture_context("node", "believed");
     thief = tls_fixture_context("thief", "believed");
     begin_port((struct http_server_options){ 0 }, changing);
-    for (int streams = 0; streams <= 1; streams++) {
+    for (int streams = 0; streams <= 2; streams++) {
         believe(changing, "ca", "old");
         meet(thief, 0);
         believe(changing, "old", "ca"); /* a reload alone ends nothing */
         say(streams ? "GET /stream HTTP/1.1\r\nHost: h\r\n\r\n" : "GET /one HTTP/1.1\r\nHost: h\r\n\r\n");
         wait_for("one");
         believe(changing, "ca", "ca");
-        if (streams)
+        if (streams == 2) /* to which nothing is ever written */
+            http_server_check_again(server);
+        else if (streams)
             http_stream_write(kept, "two\n", 4);
         else
             say("POST /two HTTP/1.1\r\nHost: h\r\n\r\n");
