@@ -304,6 +304,8 @@ static void on_transfer_over(struct http *h, CURLcode code)
     }
     http_outcome_error(h->easy, code, h->socket_errno != 0 ? strerror(h->socket_errno) : h->curl_error,
                        &h->addresses.addresses[h->next - 1], h->label, &h->err);
+    if (http_mailing_refusal(h->mail)[0] != '\0')
+        text_add(h->err.text, sizeof h->err.text, "; the server said: %s", http_mailing_refusal(h->mail));
     if ((h->err.status == STATUS_UNREACHABLE || h->err.status == STATUS_REFUSED) &&
         h->next < h->addresses.address_count)
         try_next(h); /* nothing was sent yet */

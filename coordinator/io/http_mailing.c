@@ -13,6 +13,8 @@ struct http_mailing {
     struct curl_slist *recipients;
     const struct curl_slist *next, *asked; /* libcurl names the recipients in their order; NULL: no RCPT is open */
     char left_out[ERROR_TEXT_MAX];
+    char refusal[120];
+    bool logged_in; /* MAIL was sent */
     size_t body_bytes, sent_bytes;
     char body[];
 };
@@ -37,12 +39,26 @@ static int on_progress(void *ctx, curl_off_t down_max, curl_off_t down, curl_off
     return *((struct http_mailing *)ctx)->closing;
 }
 
-/* Only the dialogue shows which recipients libcurl has passed over. */
+/* Before MAIL only the code is kept: a server may quote the login that it did not understand. */
+static void note_refusal(struct http_mailing *m, const char *line, size_t length)
+{
+    size_t kept = 3;
+
+    while (m->logged_in && kept < length && kept + 1 < sizeof m->refusal && line[kept] >= ' ' && line[kept] <= '~')
+        kept++;
+    text_set(m->refusal, sizeof m->refusal, "%.*s", (int)kept, line);
+}
+
+/* Only the dialogue shows which recipients libcurl has passed over, and why the server has refused a mail. */
 static int on_line(CURL *easy, curl_infotype type, char *line, size_t length, void *ctx)
 {
     struct http_mailing *m = ctx;
 
     (void)easy;
+    if (type == CURLINFO_HEADER_OUT && length >= 5 && memcmp(line, "MAIL ", 5) == 0)
+        m->logged_in = true;
+    if (type == CURLINFO_HEADER_IN && length >= 3 && (line[0] == '4' || line[0] == '5'))
+        note_refusal(m, line, length);
     if (type == CURLINFO_HEADER_OUT && length >= 4 && memcmp(line, "RCPT", 4) == 0 && m->next != NULL) {
         m->asked = m->next;
         m->next = m->next->next;
@@ -67,6 +83,9 @@ struct http_mailing *http_mailing_create(CURL *easy, const struct http_request *
     (void)curl_easy_setopt(easy, CURLOPT_XFERINFODATA, m);
     (void)curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
     (void)curl_easy_setopt(easy, CURLOPT_USE_SSL, (long)(local ? CURLUSESSL_NONE : CURLUSESSL_ALL));
+    (void)curl_easy_setopt(easy, CURLOPT_DEBUGFUNCTION, on_line);
+    (void)curl_easy_setopt(easy, CURLOPT_DEBUGDATA, m);
+    (void)curl_easy_setopt(easy, CURLOPT_VERBOSE, 1L);
     if (request->only_greets) {
         char sender[4 * HOST_TEXT_MAX]; /* libcurl skips a login that is not offered; here the server insists on it */
         char *escaped = curl_easy_escape(easy, request->mail->from, 0); /* libcurl decodes the command */
@@ -91,9 +110,6 @@ struct http_mailing *http_mailing_create(CURL *easy, const struct http_request *
     (void)curl_easy_setopt(easy, CURLOPT_MAIL_FROM, request->mail->from);
     (void)curl_easy_setopt(easy, CURLOPT_MAIL_RCPT, m->recipients);
     (void)curl_easy_setopt(easy, CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L); /* the mail fails only if all are refused */
-    (void)curl_easy_setopt(easy, CURLOPT_DEBUGFUNCTION, on_line);
-    (void)curl_easy_setopt(easy, CURLOPT_DEBUGDATA, m);
-    (void)curl_easy_setopt(easy, CURLOPT_VERBOSE, 1L);
     (void)curl_easy_setopt(easy, CURLOPT_UPLOAD, 1L);
     (void)curl_easy_setopt(easy, CURLOPT_READFUNCTION, on_wanted);
     (void)curl_easy_setopt(easy, CURLOPT_READDATA, m);
@@ -110,4 +126,9 @@ void http_mailing_destroy(struct http_mailing *m)
 const char *http_mailing_left_out(const struct http_mailing *m)
 {
     return m->left_out;
+}
+
+const char *http_mailing_refusal(const struct http_mailing *m)
+{
+    return m != NULL ? m->refusal : "";
 }

@@ -15,5 +15,7 @@ struct http_mailing *http_mailing_create(CURL *easy, const struct http_request *
 void http_mailing_destroy(struct http_mailing *m); /* NULL is allowed */
 /* After the transfer: "bob@example.org (550)", for each recipient that was refused. */
 const char *http_mailing_left_out(const struct http_mailing *m);
+/* After the transfer: the server's last answer with a code of 4xx or 5xx; "": there was none, or `m` is NULL. */
+const char *http_mailing_refusal(const struct http_mailing *m);
 
 #endif

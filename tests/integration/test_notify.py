@@ -63,6 +63,8 @@ class Mailbox:
         return "250 OK"
 
     async def handle_DATA(self, _server: object, _session: object, envelope: object) -> str:
+        if envelope.mail_from.startswith("unverified"):
+            return "554 Message rejected: Email address is not verified"
         self.got.append((envelope.mail_from, envelope.rcpt_tos, email.message_from_bytes(envelope.original_content)))
         return "250 OK"
 
@@ -274,6 +276,7 @@ class Notify(unittest.TestCase):
     def test_what_the_mail_server_says_is_the_reason(self) -> None:
         _, port = self.mail_server()
         self.assertIn("550", self.do(f"smtp://127.0.0.1:{port}", **{**MAIL, "recipients": ["nobody@example.org"]})[1])
+        self.assertIn("the server said: 554 Message rejected: Email", self.do(f"smtp://127.0.0.1:{port}", **{**MAIL, "from": "unverified@example.org"})[1])
         self.assertIn("expected http or https", self.do(f"smtp://127.0.0.1:{port}")[1])
 
     def test_a_refused_recipient_is_named_and_the_others_get_the_mail(self) -> None:
