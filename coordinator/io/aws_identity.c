@@ -159,7 +159,7 @@ static bool put_keys(struct aws_keys *out, const char *id, const char *secret, c
 }
 
 /* Reads the JSON with keys that an instance, a container or a credential_process gives. */
-static bool read_document(struct identity *i, const char *body, size_t length_bytes)
+static bool read_document(struct identity *i, const char *body, size_t length_bytes, char *why, size_t why_bytes)
 {
     struct json_t *document = json_read(body, length_bytes, NULL);
     const char *token = document != NULL ? json_look_text(document, "Token") : NULL;
@@ -167,7 +167,13 @@ static bool read_document(struct identity *i, const char *body, size_t length_by
                                              json_look_text(document, "SecretAccessKey"),
                                              token != NULL ? token : json_look_text(document, "SessionToken"),
                                              json_look_text(document, "Expiration"));
+    const char *code = json_look_text(document, "Code"), *message = json_look_text(document, "Message");
 
+    /* The metadata service answers 200 with a Code when the role no longer trusts EC2. A program's output may hold a secret, and is not quoted. */
+    if (i->phase == ASKS_KEYS && code != NULL && message != NULL)
+        text_set(why, why_bytes, "%s: %s", code, message);
+    else
+        text_set(why, why_bytes, "its answer holds no AccessKeyId and SecretAccessKey");
     json_free(document);
     return good;
 }
@@ -408,10 +414,10 @@ static void proceed(struct identity *i, const char *body, size_t length_bytes)
         break;
     case ASKS_KEYS:
     case RUNS:
-        if (read_document(i, body, length_bytes))
+        if (read_document(i, body, length_bytes, why, sizeof why))
             take_roles(i);
         else
-            fail_with(i, STATUS_INVALID, "its answer holds no AccessKeyId and SecretAccessKey");
+            fail_with(i, STATUS_INVALID, why);
         break;
     case ASKS_STS:
         if (read_sts(i, body, length_bytes, why, sizeof why))

@@ -122,7 +122,8 @@ class Identity(Amazon):
                 asked.append(self.headers["Authorization"])
                 self.send_response(200)
                 self.end_headers()
-                self.wfile.write(b'{"AccessKeyId": "ASIAPOD", "SecretAccessKey": "s", "Token": "t", "Expiration": "2999-01-01T00:00:00Z"}')
+                self.wfile.write(b'{"Code": "AssumeRoleUnauthorizedAccess", "Message": "EC2 cannot assume the role"}' if self.path == "/distrusted" else
+                                 b'{"AccessKeyId": "ASIAPOD", "SecretAccessKey": "s", "Token": "t", "Expiration": "2999-01-01T00:00:00Z"}')
 
             def log_message(self, *_: object) -> None:
                 pass
@@ -132,12 +133,14 @@ class Identity(Amazon):
         threading.Thread(target=agent.serve_forever, daemon=True).start()
         variables = {"AWS_CONTAINER_CREDENTIALS_FULL_URI": f"http://127.0.0.1:{agent.server_port}/", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": str(self.write("token", "secret\n"))}
         self.assertEqual(self.keys(**variables)[0][0], "ASIAPOD")
+        variables["AWS_CONTAINER_CREDENTIALS_FULL_URI"] += "distrusted"
+        self.assertIn("AssumeRoleUnauthorizedAccess: EC2 cannot assume the role", self.keys(**variables)[0][4])
         for elsewhere in f"http://localhost:{agent.server_port}/", f"http://127.0.0.1:1@127.0.0.1:{agent.server_port}/", "http://192.0.2.1/", "http://127.0.0.11/":
             variables["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = elsewhere
             self.assertIn("neither https nor an address of this host", self.keys(**variables)[0][4])
         agent.shutdown()
         agent.server_close()
-        self.assertEqual(asked, ["secret"])
+        self.assertEqual(asked, ["secret"] * 2)
 
     def test_a_program_gives_keys_and_the_last_good_ones_are_kept(self) -> None:
         answer = {"Version": 1, "AccessKeyId": "ASIAFIRST", "SecretAccessKey": "s", "SessionToken": "t", "Expiration": "2020-01-01T00:00:00+00:00"}
