@@ -274,11 +274,11 @@ static void on_update(struct rfc2136 *r, const struct dns_reply *reply)
     case DNS_NXDOMAIN:
         round_again(r, "others keep changing the name at the same time, or it is a secondary that lags");
         return;
-    case DNS_REFUSED:
+    case DNS_REFUSED: /* BIND says the same as a secondary, and for a zone under `rndc freeze` */
         error_set(&r->server_err, STATUS_FAILED,
-                  "DNS server %s refuses: allow key '%s' to change %s at %s and TXT at " SENTINEL_LABEL "%s",
-                  server_now(r)->text, TEXT_SHORT(r->key.name, 60), dns_type_word(r->type), TEXT_SHORT(r->name, 60),
-                  r->name);
+                  "DNS server %s refuses: secondary or frozen? Else let key '%s' change %s, and TXT at " SENTINEL_LABEL
+                  "%s",
+                  server_now(r)->text, TEXT_SHORT(r->key.name, 60), dns_type_word(r->type), r->name);
         break;
     case DNS_NOTAUTH:
     case DNS_NOTZONE:
