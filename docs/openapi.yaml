@@ -437,8 +437,8 @@ paths:
       security: [ { operator: [] } ]
       summary: |
         remove: it is told and ends; it never comes back under its id. promote: give it a vote. demote: take it. Refused, with the override in
-        `fix`, when it holds a lease that runs (gate lease) or fewer than two voters remain (gate voters); refused for good when no majority of
-        heard voters remains (gate quorum).
+        `fix`, when it holds a lease that runs (gate lease); refused for good when fewer than two voters remain (gate voters), or no majority of
+        heard voters (gate quorum).
       parameters:
         - { name: member, in: path, required: true, schema: { type: string }, description: "its name, or else its id" }
         - { name: action, in: path, required: true, schema: { type: string, enum: [ remove, promote, demote ] } }

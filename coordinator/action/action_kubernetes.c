@@ -134,7 +134,7 @@ static const struct field fields[] = {
                   "operation, however often the step is tried."),
     FIELD(kubernetes_keys, delete, "delete", TEXT, .shape = &shape_inside,
           .help = "Like `apply`, but deletes the objects in those manifests. An object that is already gone is not a "
-                  "failure."),
+                  "failure, unless the definition of its kind is gone too."),
     FIELD(kubernetes_keys, wait, "wait", TEXT, .shape = &shape_object,
           .help = "Another object that the step waits for at its end, until the object has `condition`. A job that an "
                   "earlier move has left is complete at once: remove it with a `delete` step before this one."),
