@@ -24,9 +24,13 @@ struct child *fence_program_ask(uv_loop_t *loop, const struct child_config *conf
 {
     const char *argv[ALLOWED_WORDS_MAX + 3] = { NULL }, *env[ALLOWED_WORDS_MAX + 1] = { NULL };
     char input[(ALLOWED_WORDS_MAX + 1) * ALLOWED_WORD_MAX_BYTES];
-    const struct child_request request = {
-        .argv = argv, .stdin_text = input, .env = env, .t0_us = clock_now_us(), .deadline_ms = deadline_ms
-    };
+    /* A helper that outlived its agent could switch the machine off after an abort, or when it is the primary again. */
+    const struct child_request request = { .argv = argv,
+                                           .stdin_text = input,
+                                           .env = env,
+                                           .t0_us = clock_now_us(),
+                                           .deadline_ms = deadline_ms,
+                                           .leaves_nothing = true };
 
     for (unsigned i = 0; i < program->word_count; i++)
         argv[i] = program->run[i];

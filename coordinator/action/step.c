@@ -273,14 +273,18 @@ void step_await_child(struct attempt *a, struct child *child)
     step_await(a, child, cancel_child);
 }
 
+void step_log_survivor(const struct attempt *a, const struct error *err)
+{
+    if (err != NULL && err->status == STATUS_UNKNOWN)
+        log_event(LOG_LEVEL_WARNING, "program_may_live_on", "service=%s step=%s error=%s", a->config.name, a->name,
+                  err->text);
+}
+
 static void on_program(void *ctx, const struct error *err)
 {
     struct attempt *a = ctx;
 
-    /* The attempt may have been given up by now, and then its result is shown nowhere. */
-    if (err != NULL && err->status == STATUS_UNKNOWN)
-        log_event(LOG_LEVEL_WARNING, "program_may_live_on", "service=%s step=%s error=%s", a->config.name, a->name,
-                  err->text);
+    step_log_survivor(a, err);
     a->work->on_program(a, err);
 }
 

@@ -16,6 +16,7 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "io/clock.h"
+#include "io/log.h"
 
 extern char **environ;
 
@@ -187,6 +188,9 @@ static void conclude(struct child *c, int supervisor_signal)
                   TEXT_SHORT(c->program, 200), strerror(number), number);
     } else if ((number = control_said(c, "exited")) >= 0) {
         c->result.exit_code = number;
+        if (control_said(c, "stuck") >= 0) /* the program's answer stands: to drop it would not end the other process */
+            log_event(LOG_LEVEL_WARNING, "program_may_live_on", "program=%s error=%s", c->program,
+                      "a process that it has left does not die of SIGKILL (behind sudo?)");
     } else if ((number = control_said(c, "signaled")) >= 0 && control_said(c, "stuck") < 0) {
         error_set(&c->err, STATUS_FAILED, "%s was ended by signal %d (%s)", TEXT_SHORT(c->program, 200), number,
                   strsignal(number));
@@ -357,7 +361,9 @@ static void args_build(const struct child_config *config, const struct child_req
     (void)snprintf(deadline, sizeof deadline, "%" PRId64, request->t0_us + (int64_t)request->deadline_ms * 1000);
     (void)snprintf(grace, sizeof grace, "%" PRIu32, config->grace_ms);
     *next++ = memory_text(config->supervise_path);
-    if (config->spares_daemons)
+    if (request->leaves_nothing)
+        *next++ = memory_text("--leave-nothing");
+    else if (config->spares_daemons)
         *next++ = memory_text("--spare-daemons");
     *next++ = memory_text(deadline);
     *next++ = memory_text(grace);

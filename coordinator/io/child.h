@@ -43,6 +43,7 @@ struct child_request {
     uint32_t deadline_ms;
     /* It may start seconds later, in its turn. Only for a periodic check that changes nothing: what allowed an order may be untrue by then. */
     bool can_wait;
+    bool leaves_nothing; /* what it has left in the background is killed before `done`; a survivor is logged */
     /* NULL, or borrowed until `done`: always holds the last line that the program wrote, cut to fit. */
     char *last_line;
     size_t last_line_bytes;

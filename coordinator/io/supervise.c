@@ -1,11 +1,11 @@
-/* coord-supervise [--spare-daemons] DEADLINE_US GRACE_MS PROGRAM [ARGUMENT...]
+/* coord-supervise [--spare-daemons | --leave-nothing] DEADLINE_US GRACE_MS PROGRAM [ARGUMENT...]
  *
  * Runs one program for coordd and sees to it that it ends: at the deadline (clock_now_us() of this machine), when coordd asks for it
  * (a byte on descriptor 3, or SIGTERM), and when coordd is gone (end of file there). libc only: it must work while everything around it hangs.
  *
- * Happy path: the program exits, its exit code is passed through, what it left in the background lives on. Otherwise: SIGTERM to its
+ * Happy path: the program exits, its exit code is passed through, what it left in the background lives on, but for --leave-nothing. Otherwise: SIGTERM to its
  * group and to every descendant (orphans become ours, PR_SET_CHILD_SUBREAPER), SIGKILL after the grace, until none is left.
- * Descriptor 3 is told, one line each: "started PID", "failed ERRNO", "exited CODE"; before a kill "signaled NUMBER", "deadline" or
+ * Descriptor 3 is told, one line each: "started PID", "failed ERRNO", "exited CODE"; before a kill "exited CODE", "signaled NUMBER", "deadline" or
  * "canceled", and after it "gone" or "stuck".
  *
  * The program is not reaped before the end: its zombie keeps its process group's number from being given to somebody else. */
@@ -45,6 +45,7 @@ struct supervisor {
     int64_t deadline_us; /* of the program; later of the grace, then of the kill */
     uint32_t grace_ms;
     bool spares_daemons; /* descendants that have left its group */
+    bool leaves_nothing; /* descendants are killed after an exit too */
     int exit_code;       /* after a kill */
 };
 
@@ -248,11 +249,14 @@ static void exit_check(struct supervisor *s)
     if (s->phase != PHASE_RUNNING || waitid(P_PID, (id_t)s->program, &info, WEXITED | WNOHANG | WNOWAIT) != 0 ||
         info.si_pid == 0)
         return;
-    if (info.si_code == CLD_EXITED) {
+    if (info.si_code != CLD_EXITED) {
+        kill_begin(s, "signaled", info.si_status, 128 + info.si_status);
+    } else if (s->leaves_nothing && has_living_child(s)) {
+        kill_begin(s, "exited", info.si_status, info.si_status);
+    } else {
         tell("exited", info.si_status);
         leave(info.si_status);
     }
-    kill_begin(s, "signaled", info.si_status, 128 + info.si_status);
 }
 
 static void kill_step(struct supervisor *s)
@@ -347,8 +351,9 @@ int main(int argc, char **argv)
     struct supervisor s = { .exec_fd = -1 };
     char *deadline_end = NULL, *grace_end = NULL;
 
-    if (argc > 1 && strcmp(argv[1], "--spare-daemons") == 0) {
-        s.spares_daemons = true;
+    s.spares_daemons = argc > 1 && strcmp(argv[1], "--spare-daemons") == 0;
+    s.leaves_nothing = argc > 1 && strcmp(argv[1], "--leave-nothing") == 0;
+    if (s.spares_daemons || s.leaves_nothing) {
         argc--;
         argv++;
     }
@@ -357,8 +362,8 @@ int main(int argc, char **argv)
         s.grace_ms = (uint32_t)strtoul(argv[2], &grace_end, 10);
     }
     if (argc < 4 || *deadline_end != '\0' || *grace_end != '\0' || fcntl(CONTROL_FD, F_SETFD, FD_CLOEXEC) != 0) {
-        (void)fprintf(stderr, "usage: coord-supervise [--spare-daemons] DEADLINE_US GRACE_MS PROGRAM [ARGUMENT...], "
-                              "with descriptor 3 open to its parent\n");
+        (void)fprintf(stderr, "usage: coord-supervise [--spare-daemons | --leave-nothing] DEADLINE_US GRACE_MS PROGRAM "
+                              "[ARGUMENT...], with descriptor 3 open to its parent\n");
         return EXIT_USAGE;
     }
     /* A library in coordd may have forgotten close-on-exec. Neither the program nor this process may hold such a descriptor open. */

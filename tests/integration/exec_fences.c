@@ -39,6 +39,10 @@ static const struct allowed_program listed[] = {
       .run = { "/bin/sh", "-c", "echo \"Ignoring unknown option '$(tail -1)'\" >&2; exit 1" },
       .option_count = 1,
       .options = { "tokn=hunter2" } },
+    { .name = "hasty",
+      .show_output = true,
+      .word_count = 3,
+      .run = { "/bin/sh", "-c", "setsid sleep 600 & echo $!; exit 1" } },
     { .name = "hanging", .word_count = 2, .run = { "/usr/bin/tail", "-f" } },
 };
 
@@ -66,6 +70,10 @@ void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "no-answer status ended with 1: Connection timed out");
     switches_off("misspelt");
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "Ignoring unknown option 'tokn=*******'");
+    switches_off("hasty");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "hasty status ended with 1: ");
+    assert_int_equal(kill(atoi(strrchr(last.result.detail, ' ')), 0),
+                     -1); /* its helper could have given an order late */
     switches_off("hanging");
     must_fail(node_b_hasty, STEP_SWITCH_OFF, SITE_A, "hanging status");
     switches_off("wrapper");
