@@ -70,17 +70,22 @@ static bool lacks_shutdown(const char *directory)
            control.state != CONTROL_STANDBY_SHUT_DOWN && !has_file(directory, "backup_label", &file);
 }
 
+static bool is_before(struct statx_timestamp a, struct statx_timestamp b)
+{
+    return a.tv_sec != b.tv_sec ? a.tv_sec < b.tv_sec : a.tv_nsec < b.tv_nsec;
+}
+
 /* A copy by tar or rsync gets its backup_label last. Started without it, the server would lack rows and not know. Those tools give the control file a time from before
- * its birth, which lasts until a server writes it. */
+ * its birth, which lasts until a server writes it. If its last change seems to lie before its birth too, the clock was set back since. */
 static bool is_copy(const char *directory)
 {
     char path[PATH_MAX];
     struct statx file;
 
     (void)snprintf(path, sizeof path, "%s/global/pg_control", directory);
-    return statx(AT_FDCWD, path, 0, STATX_BTIME | STATX_MTIME, &file) == 0 && (file.stx_mask & STATX_BTIME) != 0 &&
-           (file.stx_mtime.tv_sec != file.stx_btime.tv_sec ? file.stx_mtime.tv_sec < file.stx_btime.tv_sec
-                                                           : file.stx_mtime.tv_nsec < file.stx_btime.tv_nsec);
+    return statx(AT_FDCWD, path, 0, STATX_BTIME | STATX_MTIME | STATX_CTIME, &file) == 0 &&
+           (file.stx_mask & STATX_BTIME) != 0 && is_before(file.stx_mtime, file.stx_btime) &&
+           !is_before(file.stx_ctime, file.stx_btime);
 }
 
 /* recovery.signal alone does not tell: a standby that had both files keeps that one when it is promoted. */

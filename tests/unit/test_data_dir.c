@@ -121,6 +121,19 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
     return failed;
 }
 
+static time_t born_ahead_s;
+
+int __real_statx(int directory, const char *name, int flags, unsigned mask, struct statx *out);
+int __wrap_statx(int directory, const char *name, int flags, unsigned mask, struct statx *out);
+
+int __wrap_statx(int directory, const char *name, int flags, unsigned mask, struct statx *out)
+{
+    int failed = __real_statx(directory, name, flags, mask, out);
+
+    out->stx_btime.tv_sec += born_ahead_s;
+    return failed;
+}
+
 TEST(what_lies_there_tells_how_the_last_server_ended)
 {
     const struct timespec old[2] = { { .tv_sec = 1 }, { .tv_sec = 1 } };
@@ -168,7 +181,9 @@ TEST(what_lies_there_tells_how_the_last_server_ended)
     look(&found);
     assert_true(found.signs.broke_off);
     assert_int_equal(chmod(control, 0640), 0);
+    born_ahead_s = 3600; /* it was made while the clock was wrong, and is no copy */
     look(&found);
+    born_ahead_s = 0;
     assert_true(found.signs.broke_off);
     assert_int_equal(utimensat(AT_FDCWD, control, old, 0), 0); /* as tar does */
     assert_int_equal(statx(AT_FDCWD, control, 0, STATX_BTIME, &born), 0);
