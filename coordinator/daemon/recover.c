@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/bytes.h"
@@ -17,6 +18,7 @@
 #include "base/text.h"
 #include "core/fsm.h"
 #include "daemon/kept_states.h"
+#include "io/clock.h"
 #include "raft/storage_recover.h"
 
 #define ANSWER_MS 1500
@@ -218,6 +220,20 @@ static int recover(const struct node_config *config, const struct recover_line *
     return EXIT_SUCCESS;
 }
 
+/* A node that is alone has no other clock to compare its own with, and the log's time never goes back. */
+static void say_clock(void)
+{
+    time_t now = (time_t)(clock_wall_ms() / 1000);
+    char text[40] = "";
+    struct tm utc;
+
+    if (gmtime_r(&now, &utc) != NULL)
+        (void)strftime(text, sizeof text, "%Y-%m-%d %H:%M UTC", &utc);
+    (void)printf("This host's clock says %s. If that is ahead, correct it first: events and reports would keep the "
+                 "wrong time for 16 times as long as it is ahead.\n",
+                 text);
+}
+
 static void say_how(const struct recover_line *line, const char *cluster)
 {
     char way[64] = "";
@@ -276,6 +292,7 @@ int recover_run(const struct node_config *config, const struct recover_line *lin
         say_state(line->state, state);
     } else if (!line->force)
         say_kept(config);
+    say_clock();
     if (!line->force)
         say_how(line, cluster);
     else {

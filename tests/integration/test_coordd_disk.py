@@ -178,6 +178,11 @@ cluster:
         cluster = self.coordd("recover").stdout.split(" of cluster ")[1][:16]
         return self.coordd("recover", *options, "--force", "--reason", "a test", "--confirm", cluster)
 
+    def test_a_recovery_shows_the_clock_that_the_log_would_take(self):
+        self.bootstrap()
+        before, said, after = time.gmtime(), self.coordd("recover").stdout, time.gmtime()
+        self.assertIn(re.search(r"clock says (.*) UTC", said)[1], [time.strftime("%Y-%m-%d %H:%M", at) for at in (before, after)])
+
     def log_end(self):
         return int(re.search(r"its log ends at entry (\d+)", self.coordd("recover").stdout)[1])
 
