@@ -28,6 +28,7 @@
 #define PROCESS_MS 30000u
 #define ANSWER_MAX_BYTES 16384
 #define ENDLESS_S 900     /* keys that never expire are read again this often: a file may have changed */
+#define RENEW_MAX_S 3600  /* at a boot the clock may be years behind, and keys seem to last that long */
 #define RESERVE_S 600     /* keys are renewed at least this long before they expire */
 #define PAUSE_MAX_S 120   /* between two tries */
 #define SKEW_MIN_S 120    /* a smaller clock difference causes no refusal */
@@ -125,7 +126,7 @@ static void succeed(struct identity *i)
         log_event(LOG_LEVEL_INFO, "aws_keys", "from=%s who=%s source=%s", i->from, i->new_who, i->source.where);
     if (i->fresh.expires_s != 0) {
         pause_s = left_s / 2 < left_s - RESERVE_S ? left_s / 2 : left_s - RESERVE_S;
-        pause_s = pause_s < 60 ? 60 : pause_s;
+        pause_s = pause_s < 60 ? 60 : pause_s < RENEW_MAX_S ? pause_s : RENEW_MAX_S;
     }
     memcpy(i->who, i->new_who, sizeof i->who);
     i->keys = i->fresh;
