@@ -14,7 +14,11 @@
 
 static bool operation_names(const struct operation *op, site_id site)
 {
-    return op->id != 0 && (op->from == site || op->to == site);
+    bool named = op->from == site || op->to == site;
+
+    for (unsigned i = 0; i < op->run_count; i++)
+        named = named || op->runs[i].site == site;
+    return op->id != 0 && named;
 }
 
 /* No member, service, report or owed teardown refers to the site, so its slot may be reused. */

@@ -141,6 +141,9 @@ TEST_ON(a_new_site_inherits_no_drill_and_no_event_with_the_slot_of_a_retired_one
     core_app(k)->drill = (struct drill){ .id = 2, .home = retired, .away = B, .owes_teardown = true };
     assert_refused(add(k, "g1", "site-g", "g1:7400"), k); /* the clone at site-b must not be forgotten */
     core_app(k)->drill = (struct drill){ .id = 2, .phase = DRILL_FAILED, .away = retired, .owes_teardown = true };
+    k->state.incidents[0] = (struct operation){ .id = 1, .from = A, .to = B, .run_count = 1, .runs[0].site = retired };
+    assert_refused(add(k, "g1", "site-g", "g1:7400"), k); /* its report would say that the step ran at site-g */
+    k->state.incidents[0].id = 0;
     assert_accepted(add(k, "g1", "site-g", "g1:7400"), k);
     assert_int_equal(state_site(&k->state, "site-g"), retired);
     assert_true(core_app(k)->drill.id == 0 && !core_app(k)->drill.owes_teardown);
