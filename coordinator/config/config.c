@@ -75,7 +75,8 @@ static const struct field local_fields[] = {
           .help = "The program under `programs` that starts this server. With this key coordd restarts a server that "
                   "is gone: after a crash, a reboot, or a stop at the service's primary. Run `coordctl pause` before "
                   "maintenance. With systemd, let it start PostgreSQL's unit: systemctl neither stops nor reloads a "
-                  "server that was started in another way."),
+                  "server that was started in another way. The program must return, and send the server's output "
+                  "elsewhere (`pg_ctl -l`): else the log is lost, and an archive_command that prints fails."),
     FIELD(local_server, rejoin, "rejoin", TEXT, .shape = &conninfo,
           .example = "\"host=10.2.0.5 user=replicator passfile=/var/lib/postgresql/.pgpass\"",
           .help = "How this server streams from a new primary; `host` lists every server that it may follow, separated "
