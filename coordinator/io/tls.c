@@ -293,6 +293,17 @@ bool tls_ended(const struct tls *t)
     return t->ended;
 }
 
+/* With somebody else's PKI a certificate may outlast its issuer. */
+static bool chain_has_expired(const struct tls *t)
+{
+    STACK_OF(X509) *chain = SSL_get0_verified_chain(t->ssl);
+
+    for (int i = 0; i < sk_X509_num(chain); i++)
+        if (X509_cmp_current_time(X509_get0_notAfter(sk_X509_value(chain, i))) <= 0)
+            return true;
+    return false;
+}
+
 enum status tls_check_again(const struct tls *t, const struct tls_context *c, bool by_clock, struct error *err)
 {
     X509 *peer = SSL_get0_peer_certificate(t->ssl);
@@ -301,7 +312,7 @@ enum status tls_check_again(const struct tls *t, const struct tls_context *c, bo
 
     if (peer == NULL)
         return STATUS_OK;
-    if (by_clock && X509_cmp_current_time(X509_get0_notAfter(peer)) <= 0)
+    if (by_clock && chain_has_expired(t))
         code = X509_V_ERR_CERT_HAS_EXPIRED;
     else if (SSL_get_SSL_CTX(t->ssl) != c->ssl)
         code = tls_verify_timeless(c, peer, SSL_get_peer_cert_chain(t->ssl), NULL);

@@ -98,7 +98,7 @@ size_t tls_output_bytes(const struct tls *t);
 size_t tls_output(struct tls *t, uint8_t *out, size_t capacity);
 
 /* REFUSED when `c` has been reloaded since the handshake, and no longer has the authority of the peer's certificate. With `by_clock`, also when
- * that certificate has expired. */
+ * that certificate or one of its issuers has expired. */
 enum status tls_check_again(const struct tls *t, const struct tls_context *c, bool by_clock, struct error *err);
 
 bool tls_established(const struct tls *t);

@@ -169,6 +169,21 @@ TEST(a_certificate_out_of_its_time_is_refused)
 }
 
 /* A client that is not ours meets node 1. Frees `foreign`; the caller destroys the result's `tls`. */
+TEST(a_connection_does_not_outlast_its_authority)
+{
+    tls_fixture_authority_until("brief", 5);
+    tls_fixture_issue("lasting", "brief", "coord:node:1", 0, 0);
+    struct tls_context *c = tls_fixture_context("lasting", "brief");
+    struct pair p;
+
+    pair_open(&p, c, &any_client, c, &any_server);
+    carry(&p);
+    (void)sleep(6);
+    assert_int_equal(tls_check_again(p.server.tls, c, true, NULL), STATUS_REFUSED);
+    pair_close(&p);
+    tls_context_destroy(c);
+}
+
 static struct end meet_foreign(SSL_CTX *foreign, bool certificate_optional)
 {
     const struct tls_options options = { .side = TLS_SERVER, .certificate_optional = certificate_optional };

@@ -93,8 +93,13 @@ static X509 *begin(const char *name, EVP_PKEY *key, int64_t begin_s, int64_t end
 
 void tls_fixture_authority(const char *name)
 {
+    tls_fixture_authority_until(name, DAY_S);
+}
+
+void tls_fixture_authority_until(const char *name, int64_t end_s)
+{
     EVP_PKEY *key = EVP_EC_gen("P-256");
-    X509 *made = begin(name, key, -3600, DAY_S);
+    X509 *made = begin(name, key, -3600, end_s);
 
     ASSERT(X509_set_issuer_name(made, X509_get_subject_name(made)) == 1);
     extension(made, NID_basic_constraints, "critical,CA:TRUE");

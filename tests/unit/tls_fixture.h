@@ -13,6 +13,7 @@ int tls_fixture_teardown(void **state); /* the same, for cmocka */
 
 /* NAME.crt and NAME.key (mode 600): an authority. */
 void tls_fixture_authority(const char *name);
+void tls_fixture_authority_until(const char *name, int64_t end_s); /* from now */
 
 struct tls_fixture_certificate {
     const char *authority;  /* one that was made before */
