@@ -122,7 +122,7 @@ struct daemon {
     struct tls_context *tls;                  /* NULL: plain TCP */
     enum tls_expiry tls_expiry_said;
     char tls_error[ERROR_TEXT_MAX]; /* why the files as they are now cannot be used; "": they are in force */
-    const char *remote_file;        /* a secret or certificate that is not on a local disk; NULL: there is none */
+    char remote_file[256];          /* a secret or certificate that is not on a local disk; "": there is none */
     struct address_book addresses;
     struct kept_text missed; /* node.missed_text */
     struct resolver *resolver;

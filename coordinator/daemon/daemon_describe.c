@@ -216,7 +216,7 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
                  "after a move, the writes of %s may wait until you make the server at %s follow: give it `rejoin:` in "
                  "%s, and restart coordd",
                  name, d->config->site, d->config->allowed.file);
-    else if (d->remote_file != NULL)
+    else if (d->remote_file[0] != '\0')
         text_set(out, capacity_bytes,
                  "%s would stop if the file server of %s were lost: keep that file on a local disk, and restart coordd",
                  daemon_name(d), d->remote_file);

@@ -5,12 +5,15 @@
 #include <libgen.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 
 #include "base/bytes.h"
+#include "base/text.h"
 #include "io/log.h"
+#include "io/pg.h"
 
 /* The root of a container may be on FUSE. There is no better place then, since coordd itself lies there. */
 static bool is_remote(const char *path)
@@ -31,15 +34,15 @@ static bool is_remote(const char *path)
 
 static void note_remote(struct daemon *d, const char *path)
 {
-    d->remote_file = path;
+    text_set(d->remote_file, sizeof d->remote_file, "%s", path);
     log_event(LOG_LEVEL_WARNING, "file_not_local", "node=%s file=%s fix=%s", daemon_name(d), path,
               "keep it on a local disk: coordd stops while it cannot be read");
 }
 
-static void look_at(struct daemon *d, const char *path)
+static void look_at(void *daemon, const char *path)
 {
-    if (is_remote(path))
-        note_remote(d, path);
+    if (path != NULL && is_remote(path))
+        note_remote(daemon, path);
 }
 
 /* The socket itself exists only while its server runs. */
@@ -60,9 +63,13 @@ void daemon_find_remote_files(struct daemon *d)
     look_at(d, d->config->tls.key);
     look_at(d, d->config->tls.authority);
     look_at(d, d->config->tls.postgres_authority);
-    for (unsigned i = 0; i < d->config->local_count; i++)
+    for (unsigned i = 0; i < d->config->local_count; i++) {
         look_at_socket(d, d->config->local[i].guard_socket);
+        pg_conninfo_paths(d->config->local[i].conninfo, look_at, d);
+    }
     for (unsigned i = 0; i < allowed->secret_count; i++)
         if (strncmp(allowed->secrets[i].from, prefix, strlen(prefix)) == 0)
             look_at(d, allowed->secrets[i].from + strlen(prefix));
+        else if (strncmp(allowed->secrets[i].from, "aws:", 4) == 0)
+            look_at(d, getenv("HOME")); /* each renewal looks for ~/.aws, also with an instance's role */
 }

@@ -117,6 +117,8 @@ enum status pg_conninfo_check(const char *conninfo, struct error *err);
 
 /* Whether it holds `password` or `sslpassword`, and so must never become a program's argument. */
 bool pg_conninfo_has_secret(const char *conninfo);
+/* Calls `each` with every path that libpq opens at a login with `conninfo`. The path is borrowed for the call. */
+void pg_conninfo_paths(const char *conninfo, void (*each)(void *ctx, const char *path), void *ctx);
 
 /* Builds the connection string with which a standby reaches its new primary at `host`, for PostgreSQL's own programs.
  * `conninfo` comes from this host's own file, and its `host` lists the servers that the standby may follow. Any other `host` is REFUSED, so that an

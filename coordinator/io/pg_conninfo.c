@@ -204,6 +204,17 @@ bool pg_conninfo_has_secret(const char *conninfo)
     return has;
 }
 
+void pg_conninfo_paths(const char *conninfo, void (*each)(void *ctx, const char *path), void *ctx)
+{
+    PQconninfoOption *parsed = PQconninfoParse(conninfo, NULL);
+
+    for (const PQconninfoOption *o = parsed; o != NULL && o->keyword != NULL; o++)
+        if (o->val != NULL && o->val[0] == '/' &&
+            text_has_word("host passfile sslcert sslkey sslrootcert sslcrl sslcrldir", o->keyword))
+            each(ctx, o->val);
+    PQconninfoFree(parsed);
+}
+
 bool pg_quote(char *out, size_t capacity_bytes, const char *value)
 {
     size_t used;

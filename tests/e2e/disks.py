@@ -247,6 +247,9 @@ def a_secret_or_a_certificate_on_a_file_server_is_told_at_every_node(stage: Stag
             lab.until(lambda: f"b1 would stop if the file server of {copy}" in lab.node("site-c").ctl_text("status"), 30, "a warning")
         restart_with(re.sub(r"guard_socket: [^\s,}]+", f"guard_socket: {volume}/guard.sock", sound))
         node.await_log(f"file={volume}/guard.sock", 0, 30)
+        subprocess.run(["touch", volume / "pgpass"], user=USER, group=USER, check=True)
+        restart_with(sound.replace('conninfo: "', f'conninfo: "passfile={volume}/pgpass '))
+        node.await_log(f"file={volume}/pgpass", 0, 30)
         restart_with(sound)
     finally:
         program.communicate(timeout=10)
