@@ -634,7 +634,7 @@ keep_own_files() {
 
 # From the last start's command line, by the same rules as fencing/preload.c. Its -D may name a directory that holds only settings.
 find_settings() {
-    local options libraries named='config[-_]file=([^"]*)' directory='"-D" "(/[^"]*)'
+    local options libraries name named='config[-_]file=([^"]*)' directory='"-D" "(/[^"]*)'
     options=$(cat "$data/postmaster.opts" 2>/dev/null) || true
     if [[ $options =~ $named ]]; then
         config_file=${BASH_REMATCH[1]}
@@ -642,6 +642,10 @@ find_settings() {
         config_file=${BASH_REMATCH[1]}/postgresql.conf
     fi
     [ -z "$config_file" ] || settings+=(-c "config_file=$config_file")
+    # Crash recovery fails with less than the server had when it made its slots and prepared transactions.
+    for name in wal_level max_replication_slots max_prepared_transactions max_locks_per_transaction; do
+        [[ ! $options =~ .*(${name//_/[-_]}=[^\"]*) ]] || settings+=(-c "${BASH_REMATCH[1]}")
+    done
     [[ $options =~ .*(shared[-_]preload[-_]libraries=.*)\" ]] || return 0
     libraries=${BASH_REMATCH[1]}
     settings+=(-c "${libraries%%'" "'*}")

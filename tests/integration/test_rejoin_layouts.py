@@ -107,11 +107,12 @@ class LayoutsTest(Pair):
     def test_the_server_is_copied_when_the_rewind_needs_the_room_for_that_wal(self):
         self.assert_with_wal_on_another_volume("copied", more_digits="000")
 
-    def assert_rewound_after_a_start_with(self, *words):
+    def assert_rewound_after_a_start_with(self, *words, first="SELECT"):
         start = [f"{BIN}/pg_ctl", *words, "-l", self.old.log_path, "-w", "start"]
         run_as_account(*start)
         self.old.running = True
         self.old.must_open()
+        self.old.sql(first)
         self.part()
         done = run_as_account(*self.command()[:6], *start, check=False)
         self.old.running = done.returncode == 0
@@ -128,6 +129,11 @@ class LayoutsTest(Pair):
         self.old.stop()
         self.old.configure({"shared_preload_libraries": "''"})
         self.assert_rewound_after_a_start_with("-D", self.old.data, "-o", f"-c shared_preload_libraries=none -c shared_preload_libraries={self.old.library} -F")
+
+    def test_so_may_the_wal_level_that_a_logical_slot_needs(self):
+        self.old.stop()
+        self.old.configure({"wal_level": "replica"})
+        self.assert_rewound_after_a_start_with("-D", self.old.data, "-o", "--wal-level=logical", first="SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')")
 
 
 if __name__ == "__main__":
