@@ -821,9 +821,20 @@ has_wal() { # POSITION from which the slot keeps WAL
     done
 }
 
+links_of() { find "$1" "$1/pg_wal" "$1/pg_tblspc/"* -maxdepth 0 -type l -printf '%p ' 2>/dev/null || true; }
+
+# For the trial: where copy_anew would refuse, the settings must let pg_rewind work.
+check_rewind() {
+    local only="and with links or a volume in $data no new copy is made"
+    [ -n "$(links_of "$data")" ] || mountpoint -q --nofollow "$data/pg_wal" || return 0
+    [[ $(control "$data" 'wal_log_hints setting') != off || $(control "$data" 'Data page checksum version') != 0 ]] ||
+        fail "pg_rewind needs wal_log_hints = on at every server, $only"
+    [ "$(at_primary 'SHOW full_page_writes' 2>/dev/null)" != off ] || fail "pg_rewind needs full_page_writes = on at every server, $only"
+}
+
 copy_anew() { # from DIRECTORY, which stays until the copy streams
     local elsewhere
-    elsewhere=$(find "$1" "$1/pg_wal" "$1/pg_tblspc/"* -maxdepth 0 -type l -printf '%p ' 2>/dev/null || true)
+    elsewhere=$(links_of "$1")
     [ -z "$elsewhere" ] || fail "pg_rewind cannot do it ($why), and a new copy has to be made by hand, since these are links: $elsewhere"
     ! mountpoint -q --nofollow "$1/pg_wal" || fail "pg_rewind cannot do it ($why), and a new copy has to be made by hand, since $1/pg_wal is a mount point: unmount it there first"
     # Servers side by side would each count the same free space as their own. The lock lasts until the old directory is gone.
@@ -964,7 +975,7 @@ is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.s
 
 check_version
 [[ ! -e $data/postgresql.auto.conf || -w $data/postgresql.auto.conf ]] || fail "it could not be pointed at a primary: let $(id -un) write $data/postgresql.auto.conf"
-[ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; check_limits; check_delay; check_hba; (check_layout; find_own_files_in_wal) || exit 76; exit; }
+[ ${#start[@]} -gt 0 ] || { try_logins; find_settings; check_settings; check_limits; check_delay; check_hba; (check_layout; check_rewind; find_own_files_in_wal) || exit 76; exit; }
 forget_needless_address
 ask_primary
 from_wal=$lost/pg_wal-before-timeline-$timeline

@@ -38,6 +38,20 @@ class LayoutsTest(Pair):
         self.link_a_database(self.old)
         self.assert_refused("is a link, which neither pg_rewind nor pg_basebackup follows")
 
+    def test_the_trial_tells_if_neither_a_rewind_nor_a_copy_would_work(self):
+        self.new.configure({"full_page_writes": "off"})
+        self.new.reload()
+        self.assertEqual(self.trial(), "")  # a copy would
+        self.old.stop()
+        run_as_account("bash", "-c", 'cd "$0" && mv pg_wal .. && ln -s "$(realpath ../pg_wal)"', self.old.data)
+        self.old.start()
+        self.assertIn("needs full_page_writes = on", self.trial())
+        self.old.stop()
+        self.old.configure({"wal_log_hints": "off"})
+        run("pg_checksums", "-d", "-D", self.old.data, check=False)  # it fails where they are off already
+        self.old.start()
+        self.assertIn("needs wal_log_hints = on", self.trial())
+
     def test_a_link_for_temporary_files_does_no_harm(self):
         for server in (self.old, self.new):
             run_as_account("bash", "-c", 'cd "$0" && mkdir ../fast && ln -s "$PWD/../fast" base/pgsql_tmp', server.data)
