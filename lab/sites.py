@@ -33,13 +33,14 @@ PYTHON = "/usr/bin/python3"
 QUICK_S = 3  # longer than a failover on `metro` timing, whose stages pass quickly
 PROGRAMS = ("coordinator/coordd", "coordinator/coord-supervise", "coordinator/coord-rejoin", "coordinator/coord-clone",
             "coordinator/coordctl", "fencing/lease_guard/lease_guard.so")
-CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)
+CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGTRAP)
 EXIT_FATAL = 42  # coordd cannot go on, as with a broken disk or an entry that it cannot read
 CRASH_LINE = re.compile(r"event=(assertion_failed|invariant_broken)|ERROR: \w+Sanitizer|: runtime error: ")
+SERVER_CRASH_LINE = re.compile(rf"was terminated by signal ({'|'.join(str(number.value) for number in CRASH_SIGNALS)})\b")  # as by a fault of lease_guard
 
 
 class Crash(LabError):
-    """A coordd has crashed. The other nodes make up for that, so nothing else may show it."""
+    """A coordd or a PostgreSQL has crashed. The other nodes make up for that, so nothing else may show it."""
 
 
 @dataclass
@@ -345,15 +346,19 @@ class Lab:
         self.dns.close()
 
     def check_no_crash(self) -> None:
-        """Raises Crash if any coordd of this lab has ended by a fault of its own, or has logged one."""
+        """Raises Crash if any coordd or PostgreSQL of this lab has ended by a fault of its own, or has logged one."""
         lives = [child for child in self.processes.started if ".coordd." in child.name]
         found = [f"{child.name} ended by {signal.Signals(-code).name}" for child in lives if -(code := child.popen.poll() or 0) in CRASH_SIGNALS]
         found += [f"{child.name} ended with {EXIT_FATAL}: {child.log_tail(3)}" for child in lives if child.popen.poll() == EXIT_FATAL and not child.awaited]
         for log in sorted({child.log for child in lives}):
             if log.is_file():
                 found += [f"{log}: {line}" for line in log.read_text(errors="replace").splitlines() if CRASH_LINE.search(line)]
+        for log in sorted((self.work / "log").glob("*.postgres.log")):
+            text = log.read_text(errors="replace")
+            if "No space left on device" not in text:  # PostgreSQL aborts when its WAL finds no room
+                found += [f"{log}: {line}" for line in text.splitlines() if SERVER_CRASH_LINE.search(line)]
         if found:
-            raise Crash("coordd has crashed: " + "\n".join(found[:5]))
+            raise Crash("something has crashed: " + "\n".join(found[:5]))
 
     def _prepare(self) -> None:
         if len(str(self.work)) > 60:

@@ -7,11 +7,12 @@ import subprocess
 import time
 from pathlib import Path
 
+from lab.sites import CRASH_SIGNALS
 from tests import side_by_side
 from tests.result import Result
 
 ONCE_ONLY = ("lease_guard", "test_raft", "cloudflare", "test_local_fence", "rejoin_saved")  # never retried: a failure may be a real race, such as a wrongly acknowledged write or a name with two sites
-CRASHED = re.compile(r"coordd has crashed|event=assertion_failed|ERROR: \w+Sanitizer|: runtime error: |Test failed with exception|Assertion .* failed")  # never retried either
+CRASHED = re.compile(r"has crashed: |event=assertion_failed|ERROR: \w+Sanitizer|: runtime error: |Test failed with exception|Assertion .* failed")  # never retried either
 ON_DISK = ("test_raft", "test_kept", "coordd_disk")  # these test what a file system keeps
 OUTSIDE = ("test_fence_container",)  # compares the view from outside all namespaces with the view from inside one
 LONGEST = ("dns_plan", "rejoin", "rejoin_saved", "rejoin_histories", "rejoin_standbys", "coordd_flood", "coordd_sigterm", "test_raft_cluster", "test_coordctl",
@@ -55,7 +56,8 @@ class Program(side_by_side.Job):
         if code == 0 and not failed:  # cmocka returns 0 after a failed group teardown
             return Result(passed=passed or (0 if skipped else 1), skipped=skipped)
         names = [f"{self.name}: {test}" for test in failed] or [self.name]
-        final = code == 0 or self.name.startswith(ONCE_ONLY) or CRASHED.search(output)  # a second try is judged by its exit code alone
+        crashed = code - 128 in CRASH_SIGNALS or -code in CRASH_SIGNALS or CRASHED.search(output)
+        final = code == 0 or crashed or self.computes or self.name.startswith(ONCE_ONLY)  # a second try is judged by its exit code alone
         return Result(passed, skipped, names, {} if final else dict.fromkeys(names, self.command))
 
 

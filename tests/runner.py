@@ -98,7 +98,9 @@ def run_kube() -> Result:
     emulators.environment()  # a test's own network cannot fetch packages
     built = build(SOURCE, "release", (*PROGRAMS, "run_action"))
     with mock.patch.dict(os.environ, {real_kubernetes.PROGRAMS: str(folder)}):
-        return programs.run(built, "kube", "-R", "^(kubernetes|fence_scripts)$").plus(side_by_side.run(scenarios.jobs("kube", built, []) + scenarios.jobs("e2e", built, ["a_customers_"])))
+        result = programs.run(built, "kube", "-R", "^(kubernetes|fence_scripts)$").plus(side_by_side.run(scenarios.jobs("kube", built, []) + scenarios.jobs("e2e", built, ["a_customers_"])))
+    result.alone = {name: ("env", f"{real_kubernetes.PROGRAMS}={folder}", *argv) for name, argv in result.alone.items()}  # or a second try would meet the fake
+    return result
 
 
 def run_tidy() -> Result:

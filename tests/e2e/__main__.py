@@ -26,6 +26,15 @@ LOG_LINES = 12
 TURNS_MAX = 8  # no scenario moves its service that often
 
 
+def check_turns(stage: Stage, more: str = "") -> None:
+    """For the scenarios that do not count the writes themselves, or have not got that far."""
+    turns = len(stage.lab.turns())
+    if turns > TURNS_MAX and not stage.two_primaries:
+        raise Breach(f"two primaries: the servers took {turns} turns at acknowledging writes{more}")
+    if turns > 3:  # more than there and back
+        stage.say(f"  the servers took {turns} turns at acknowledging writes")
+
+
 def run(scenario: Scenario, build: Path) -> int:
     """Runs one scenario and returns its exit code."""
     work = Path(tempfile.mkdtemp(prefix="coord-e2e-", dir="/tmp"))
@@ -43,9 +52,9 @@ def run(scenario: Scenario, build: Path) -> int:
                 raise
             except Exception as error:
                 said.append(describe(lab))
-                if (turns := len(lab.turns())) > TURNS_MAX:  # the scenario has not got as far as its own count
-                    raise Breach(f"two primaries: the servers took {turns} turns at acknowledging writes; and {error}") from error
+                check_turns(stage, f"; and {error}")
                 raise
+            check_turns(stage)
     except Skipped as why:
         print(f"  skipped: {why}", flush=True)
         shutil.rmtree(work)

@@ -86,6 +86,7 @@ def status_warns_of_wal_that_a_move_has_kept_from_the_archive_and_of_no_other(st
     for to, left in (("site-b", "site-a"), ("site-a", "site-b")):
         lab.until(lambda site=to: c.ctl_text("switchover", site, timeout_s=90), 120, f"the move to {to}")
         await_whole(stage, left)
+    stage.nothing_lost("site-a")
     stage.expect(not saved.exists(), "nothing is saved while the archive works")
     away.touch()
     c.ctl_text("switchover", "site-b", timeout_s=90)

@@ -108,7 +108,7 @@ def a_promotion_waits_for_a_persons_word_where_the_old_primary_may_be_a_paused_g
     witness.ctl_text("promote", "site-b", "-s", "app", "--no-wait")
     stage.await_health("critical", "it may be a paused guest")
     time.sleep(3)
-    stage.expect(lab.server("site-b").in_recovery(), "the end of the lease has promoted nothing")
+    stage.expect_writes(lab.server("site-b").in_recovery(), "the end of the lease has promoted nothing")
     lab.a.kill()
     command = re.search(r"switch the old primary off, then coordctl (approve .*)", witness.service()["way_out"])[1]
     witness.ctl_text(*command.split(), timeout_s=60)
@@ -133,5 +133,6 @@ def a_word_that_the_old_primary_is_off_is_refused_while_it_serves(stage: Stage) 
     lab.a.freeze()
     lab.until(lambda: witness.ctl_text(*word, timeout_s=60), 30, "the word, once site-a is silent again")
     stage.moved()
+    stage.two_primaries = True
     lab.a.resume()
     stage.await_health("critical", "there may be two primaries: site-a was said to be off")

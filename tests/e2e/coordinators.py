@@ -78,7 +78,7 @@ def nothing_moves_without_a_quorum(stage: Stage) -> None:
     for site in ("site-b", "site-c"):
         lab.node(site).kill()
     time.sleep(8)
-    stage.expect(lab.server("site-b").in_recovery(), "site-b is still a standby without a quorum")
+    stage.expect_writes(lab.server("site-b").in_recovery(), "site-b is still a standby without a quorum")
     stage.restart_nodes(("site-b", "site-c"))
     lab.await_leader()
     try:

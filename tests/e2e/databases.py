@@ -180,6 +180,7 @@ def a_primary_whose_coordinator_can_start_no_thread_is_replaced_after_a_crash(st
     lab.processes.run(["prlimit", f"--pid={lab.node('site-a').child.pid}", "--nproc=1:"], user=USER)
     os.kill(lab.server("site-a").execute("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")[0][0], signal.SIGKILL)
     stage.moved(timeout_s=90)
+    stage.counts(lost=None)
 
 
 @scenario(suite="on-call")

@@ -147,7 +147,10 @@ class Applied:
 
     def expect_known(self) -> None:
         wanted = self.before + self.acknowledged
-        self.lab.until(lambda: self.version() >= wanted, 10, f"configuration {wanted} at b1")
+        try:
+            self.lab.until(lambda: self.version() >= wanted, 30, f"configuration {wanted} at b1")
+        except LabError:  # a node that does not answer raises again; a second try would draw other faults
+            self.stage.expect_writes(self.version() >= wanted, f"b1 knows configuration {wanted}")
         self.stage.expect(self.acknowledged >= COMMANDS // 2, f"{self.acknowledged} commands were acknowledged, none is forgotten (configuration "
                           f"{self.version()})")
 

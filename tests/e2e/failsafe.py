@@ -278,7 +278,7 @@ def a_write_that_is_seen_after_the_lease_voids_the_proof_and_the_promise_of_no_l
     lab.until(lambda: all(one["state"] == "aborted" for one in stage.operations()), 20, "the proposal withdrawn")
     move = str(node.ctl("promote", "site-b", "--no-wait")["operation"])
     time.sleep(2 * TTL_US / 1e6)
-    stage.expect(lab.server("site-b").in_recovery(), "the end of the lease promotes nobody")
+    stage.expect_writes(lab.server("site-b").in_recovery(), "the end of the lease promotes nobody")
     stage.expect(node.ctl_text("events").count("after its lease had ended") == 1, "the alarm stands once among the events")
     lab.a.kill()
     lab.until(lambda: node.ctl_text("approve", move, "--fenced", "--reason", "its power is off", "--confirm", "app"), 20, "the person's word taken")
@@ -310,7 +310,7 @@ def a_standby_that_missed_what_was_written_on_promises_is_not_promoted(stage: St
     lab.until(lambda: witnesses[0].service()["lease"]["state"] == "expired", 60, "the end of the lease")
     lab.node("b1").await_log("event=missed_recalled")
     stage.await_health("critical", "site-b may have missed more than 10 s of writes")
-    stage.expect(lab.server("site-b").in_recovery() and not stage.operations(), "no failover has started")
+    stage.expect_writes(lab.server("site-b").in_recovery() and not stage.operations(), "no failover has started")
 
 
 @scenario(suite="on-call")
@@ -333,7 +333,7 @@ def a_count_of_missed_writes_that_cannot_be_read_is_not_taken_for_zero(stage: St
     stage.await_health("critical", "site-b may have missed more than 10 s of writes")
     standby = next(site for site in lab.node("c1").service()["sites"] if site["site"] == "site-b")
     stage.expect(standby["obstacle"] == "it may have missed too many writes", "the table of sites says so too")
-    stage.expect(lab.server("site-b").in_recovery() and not stage.operations(), "no failover has started")
+    stage.expect_writes(lab.server("site-b").in_recovery() and not stage.operations(), "no failover has started")
 
 
 @scenario(isolated=True, suite="on-call")
@@ -343,7 +343,7 @@ def the_time_until_a_silent_stream_is_noticed_counts_as_missed(stage: Stage) -> 
     time.sleep(15)  # more than max_lag_seconds, and less than that and the 10 s of silence together
     lab.a.kill()
     lab.until(lambda: stage.operations() or "the service is not moved" in lab.node("c1").service()["summary"], 60, "a decision")
-    stage.expect(lab.server("site-b").in_recovery() and not stage.operations(), "no failover has started")
+    stage.expect_writes(lab.server("site-b").in_recovery() and not stage.operations(), "no failover has started")
 
 
 @scenario(isolated=True, suite="on-call")

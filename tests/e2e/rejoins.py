@@ -68,6 +68,7 @@ def a_rejoin_that_a_person_has_completed_is_cleaned_up(stage: Stage) -> None:
     old.start_without_waiting()  # coordd starts it too, and may be faster
     lab.until(lambda: not left.exists(), 120, "that directory is removed, at the next try")
     await_whole(stage)
+    stage.counts()
 
 
 @scenario(restarts=True, rejoins=True)
@@ -273,7 +274,7 @@ def a_restore_to_an_earlier_time_is_not_undone_by_a_failover(stage: Stage) -> No
     stage.await_health("warning", "the primary went back to an older state")
     lab.a.kill()
     stage.await_health("critical", "is not moved: the primary went back")
-    stage.expect(lab.server("site-b").in_recovery(), "site-b is not promoted")
+    stage.expect_writes(lab.server("site-b").in_recovery(), "site-b is not promoted")
 
 
 @scenario(restarts=True, rejoins=True)

@@ -207,6 +207,7 @@ def a_server_that_lost_its_guard_takes_no_writes(stage: Stage) -> None:
     stage.counts(lost=None)
     server.stop()
     (server.data_dir / "standby.signal").unlink()
+    stage.two_primaries = True
     server.start()
     stage.await_health("critical", "site-a takes writes without a lease")
 

@@ -69,6 +69,7 @@ class Stage:
     lab: Lab
     say: Callable[[str], None]
     events: "queue.Queue[Seen]" = field(default_factory=queue.Queue)
+    two_primaries: bool = False  # the scenario has made a second one on purpose
 
     def open(self) -> None:
         lab = self.lab
@@ -88,7 +89,7 @@ class Stage:
         self.say(f"  {what}")
 
     def expect_writes(self, holds: bool, what: str) -> None:
-        """Like expect, for what the ledger says."""
+        """Like expect, for what the ledger says and for who may write. Such a failure gets no second try."""
         if not holds:
             raise Breach(f"expected: {what}")
         self.say(f"  {what}")
@@ -156,6 +157,11 @@ class Stage:
         missing = [sum(ack.id not in rows for ack in turn) for turn in turns]
         self.expect_writes(servers == [lab.a.address, lab.b.address, lab.a.address], f"writes were acknowledged by {' then '.join(servers)}")
         self.expect_writes(sum(count for move, count in enumerate(missing) if move != lossy) == lost, f"acknowledged {[len(turn) for turn in turns]}, lost {missing}")
+
+    def nothing_lost(self, primary: str) -> None:
+        acks = self.lab.acks()
+        rows = self.lab.rows(primary)
+        self.expect_writes(len(acks) > 0 and all(ack.id in rows for ack in acks), f"{primary} holds all {len(acks)} acknowledged writes")
 
     def old_server_refuses(self, seconds: float = 3) -> None:
         """Clients at the old server try for a while: every attempt is refused."""

@@ -135,7 +135,7 @@ def a_partner_that_cannot_replay_what_it_has_confirmed_is_not_promoted(stage: St
     lab.a.kill()
     os.kill(replayer, signal.SIGCONT)
     lab.until(lambda: "kB to replay" in lab.node("site-c").ctl_text("status"), 60, "status naming the WAL that is not replayed")
-    stage.expect(partner.in_recovery(), "site-b is not promoted")
+    stage.expect_writes(partner.in_recovery(), "site-b is not promoted")
     node = lab.node("site-c")
     received, replayed = partner.execute("SELECT pg_last_wal_receive_lsn() - '0/0', pg_last_wal_replay_lsn() - '0/0'")[0]
     node.ctl_text("abort", str(node.service()["operation"]["id"]), "--reason", "the WAL is damaged")

@@ -151,6 +151,7 @@ def a_third_standby_that_has_missed_a_move_does_not_go_on_streaming_through_the_
     third.stop()
     await_ready_sites("site-b")
     witness.ctl_text("switchover", "site-b", timeout_s=120)
+    stage.nothing_lost("site-b")
     await_ready_sites("site-a")
     witness.ctl_text("pause", "app")
     third.start()

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Callable
 
 from lab.processes import CLONE_NEWNET, LabError, Processes, leave_on_signals
+from lab.sites import CRASH_LINE
 from tests import side_by_side
 from tests.pages.hosts import Host, Hosts
 from tests.pages.page import Block, sections
@@ -205,6 +206,14 @@ def hosts_of(processes: Processes, work: Path, build: Path) -> dict[str, Host]:
     return {name: hosts.make(name, address) for name, address in ADDRESSES.items()}
 
 
+def has_crashed(work: Path) -> bool:
+    """Prints the lines in which a coordd says so."""
+    logs = sorted(work.glob("*/coordd.log"))
+    found = [f"  FAILED: {log}: {line}\n" for log in logs for line in log.read_text(errors="replace").splitlines() if CRASH_LINE.search(line)]
+    print(*found[:5], sep="", end="", flush=True)
+    return bool(found)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(prog="tests.pages", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=Path, default=SOURCE / "build/release")
@@ -217,9 +226,11 @@ def main() -> int:
         Story(hosts_of(processes, work, options.build.resolve())).play()
     except LabError as error:
         print(f"  FAILED after {time.monotonic() - started:.1f} s: {error}\n  (logs of the hosts: {work})", flush=True)
-        return side_by_side.BREACH if isinstance(error, WritesLost) else 1
+        return side_by_side.BREACH if has_crashed(work) or isinstance(error, WritesLost) else 1
     finally:
         processes.end_all()
+    if has_crashed(work):
+        return side_by_side.BREACH
     shutil.rmtree(work)
     print(f"  ok {time.monotonic() - started:.1f} s", flush=True)
     return 0

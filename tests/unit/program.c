@@ -50,6 +50,8 @@ int program_run(const char *program, const char *input, const char *const *argum
     assert_int_equal(waitpid(pid, &status, 0), pid);
     slurp(out, program_out);
     slurp(err, program_err);
+    if (strstr(program_err, "Sanitizer") != NULL || strstr(program_err, ": runtime error: ") != NULL)
+        fail_msg("%s", program_err); /* a sanitizer exits with 1, as a refusal does */
     assert_true(WIFEXITED(status));
     return WEXITSTATUS(status);
 }
