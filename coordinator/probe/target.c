@@ -179,6 +179,8 @@ static void on_look(void *ctx, const struct probe_result *result)
         t->read_well = ok;
         t->read_nothing = result->outcome == PROBE_NEUTRAL;
         t->in_vain = t->read_nothing || (!ok && !result->view.reached);
+        if (t->in_vain && !t->read_nothing)
+            target_try_elsewhere(t);
     }
     if (begun.look == LOOK_READ_PERSISTENT && (!ok || sight_is_another(svc, result)) && t->read_well &&
         t->open[LOOK_READ_FRESH] == 0)

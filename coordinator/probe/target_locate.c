@@ -169,6 +169,25 @@ static bool is_same_server(const struct postgres_view *a, const struct postgres_
            a->in_recovery == b->in_recovery;
 }
 
+/* One fresh read beside the looks, which go on. */
+static void try_address(struct target *t, const struct sockaddr_storage *other, probe_cb done)
+{
+    char address[ADDRESS_TEXT_MAX], conninfo[PG_CONNINFO_MAX];
+    struct error err = ERROR_NONE;
+
+    probe_close(t, &t->trial);
+    t->trial_address = *other;
+    (void)address_text(other, false, address, sizeof address);
+    /* A login that cannot be built is told by compare_secret(). */
+    if (place_login(t->owner.config, &t->place, address, conninfo, &err) == STATUS_OK) {
+        t->trial = probe_create(t, LOOK_READ_FRESH, address, conninfo);
+        t->handles_open++;
+        t->tries = true;
+        t->trial->begin(t->trial, state_of(t)->services[t->service].config.timing.probe_timeout_ms, 0, done, t);
+    }
+    explicit_bzero(conninfo, sizeof conninfo);
+}
+
 static void on_tried(void *ctx, const struct probe_result *result)
 {
     struct target *t = ctx;
@@ -192,8 +211,7 @@ static void on_tried(void *ctx, const struct probe_result *result)
  * has moved with its server must be followed before the old address goes. */
 static void compare_name(struct target *t, const struct resolve_result *result)
 {
-    char address[ADDRESS_TEXT_MAX], conninfo[PG_CONNINFO_MAX];
-    struct error err = ERROR_NONE;
+    char address[ADDRESS_TEXT_MAX];
 
     trouble_over(t);
     for (size_t i = 0; i < result->address_count; i++) {
@@ -206,17 +224,49 @@ static void compare_name(struct target *t, const struct resolve_result *result)
     }
     if (t->tries)
         return;
-    probe_close(t, &t->trial);
-    t->trial_address = result->addresses[t->trial_count++ % result->address_count];
-    (void)address_text(&t->trial_address, false, address, sizeof address);
-    /* A login that cannot be built is told by compare_secret(). */
-    if (place_login(t->owner.config, &t->place, address, conninfo, &err) == STATUS_OK) {
-        t->trial = probe_create(t, LOOK_READ_FRESH, address, conninfo);
-        t->handles_open++;
-        t->tries = true;
-        t->trial->begin(t->trial, state_of(t)->services[t->service].config.timing.probe_timeout_ms, 0, on_tried, t);
+    try_address(t, &result->addresses[t->trial_count++ % result->address_count], on_tried);
+}
+
+static void on_tried_elsewhere(void *ctx, const struct probe_result *result)
+{
+    struct target *t = ctx;
+
+    t->tries = false;
+    if (result == NULL || t->closing || !target_is_current(t, &state_of(t)->services[t->service]) || !t->in_vain ||
+        result->outcome != PROBE_OK || !is_same_server(&result->view, &t->seen))
+        return;
+    t->name_flaw[0] = '\0';
+    (void)locate(
+        t, &(struct resolve_result){ .address_count = 1, .addresses = { t->trial_address } }); /* it logs its failure */
+}
+
+/* While the kept connection answers, one lost packet must not cost it. And a move would forget that the name is wrong. */
+static bool may_try_elsewhere(const struct target *t)
+{
+    bool kept_in_trouble = t->said[LOOK_READ_PERSISTENT][0] != '\0' || t->open[LOOK_READ_PERSISTENT] > 1;
+
+    return kept_in_trouble && t->name_flaw[0] == '\0' && !t->tries && t->login_count > 0 &&
+           t->reported.word != OPINION_FAILED;
+}
+
+void target_try_elsewhere(struct target *t)
+{
+    int family = strchr(t->address, ':') != NULL ? AF_INET6 : AF_INET;
+    char address[ADDRESS_TEXT_MAX];
+    struct resolve_result known;
+
+    if (!may_try_elsewhere(t) || !resolver_recall(t->owner.config->resolver, t->place.host, t->place.port, &known))
+        return;
+    for (size_t i = 0; i < 2 * known.address_count;
+         i++) { /* first those of the other family: a whole one may be lost */
+        const struct sockaddr_storage *other = &known.addresses[t->trial_count++ % known.address_count];
+
+        if (i < known.address_count ? other->ss_family != family
+                                    : !text_equal(address_text(other, false, address, sizeof address), t->address)) {
+            try_address(t, other, on_tried_elsewhere);
+            return;
+        }
     }
-    explicit_bzero(conninfo, sizeof conninfo);
 }
 
 static void on_resolved(void *ctx, const struct resolve_result *result, const struct error *err)

@@ -35,7 +35,7 @@ struct target {
     bool name_due;                    /* for a lookup, although the server answers */
     unsigned lookups_failed;          /* in a row */
     struct postgres_view seen;        /* by the last good fresh read */
-    struct probe *trial;              /* of trial_address, to which the name has moved; NULL: there was none */
+    struct probe *trial;              /* of trial_address, another address of the name; NULL: there was none */
     bool tries;                       /* its look is under way */
     struct sockaddr_storage trial_address;
     unsigned trial_count;
@@ -70,6 +70,8 @@ void target_handle_closed(void *ctx);
 void target_locate(struct target *t);
 /* Call after each good fresh read, before `read_well` is set. */
 void target_note_good_login(struct target *t, const struct postgres_view *view);
+/* Call when a fresh read has not reached the server. The probes move to another address of its name if the same server answers there. */
+void target_try_elsewhere(struct target *t);
 void target_probe_replace(struct target *t, enum look look);
 void target_probes_close(struct target *t); /* and cancels the lookup */
 

@@ -112,6 +112,55 @@ TEST(a_name_that_has_moved_first_is_followed_when_only_a_proxy_is_left_at_the_ol
     run_until(has_moved, "probes at the new address");
 }
 
+static void begin_with_two_addresses(void)
+{
+    begin_with_a_name();
+    name_leads_to("192.0.2.1 db.test\n192.0.2.7 db.test\n");
+    run_until(serves, "a primary");
+    there = here;
+}
+
+/* Returns the trial at the other address, or NULL. */
+static struct fake *fail_a_new_connection(enum probe_outcome kept)
+{
+    for (; probe_of(0, LOOK_READ_FRESH)->open == 0; (void)uv_run(&w->loop, UV_RUN_ONCE))
+        answer(probe_of(0, LOOK_READ_PERSISTENT), kept, &here);
+    answer(probe_of(0, LOOK_READ_PERSISTENT), kept, &here);
+    answer(probe_of(0, LOOK_READ_FRESH), PROBE_FAILED, NULL);
+    return probe_of(MOVED, LOOK_READ_FRESH);
+}
+
+TEST(the_other_address_of_a_name_is_taken_before_the_server_is_accused)
+{
+    begin_with_two_addresses();
+    answer(fail_a_new_connection(PROBE_FAILED), PROBE_OK, &there);
+    assert_int_equal(opinion_of(0).word, OPINION_UP);
+    assert_non_null(probe_of(MOVED, LOOK_CANARY));
+}
+
+TEST(but_not_if_another_server_answers_there)
+{
+    begin_with_two_addresses();
+    there.instance++;
+    answer(fail_a_new_connection(PROBE_FAILED), PROBE_OK, &there);
+    assert_null(probe_of(MOVED, LOOK_CANARY));
+}
+
+TEST(nor_while_the_kept_connection_answers)
+{
+    begin_with_two_addresses();
+    assert_null(fail_a_new_connection(PROBE_OK));
+}
+
+TEST(nor_while_the_name_is_known_to_be_wrong)
+{
+    begin_with_two_addresses();
+    there.instance++;
+    name_leads_to("192.0.2.9 db.test\n");
+    run_until(warns, "a warning");
+    assert_null(fail_a_new_connection(PROBE_FAILED));
+}
+
 static void leave_a_stranger_who_says(const char *sqlstate)
 {
     begin_with_a_name();
