@@ -299,11 +299,22 @@ static enum status status_of(int ares_status)
     }
 }
 
+/* The families take turns, as in RFC 8305: where one of them is dropped, its addresses would use up a request's time, or all places in the result. */
 static void take_addresses(struct resolve_result *result, const struct ares_addrinfo *info)
 {
-    for (const struct ares_addrinfo_node *n = info->nodes; n != NULL; n = n->ai_next)
-        if (result->address_count < RESOLVE_ADDRESSES_MAX && n->ai_addrlen <= sizeof(struct sockaddr_storage))
+    const struct ares_addrinfo_node *next[2] = { info->nodes,
+                                                 info->nodes }; /* of the first one's family, and of the other */
+
+    for (unsigned turn = 0; result->address_count < RESOLVE_ADDRESSES_MAX && (next[0] != NULL || next[1] != NULL);
+         turn ^= 1) {
+        const struct ares_addrinfo_node *n = next[turn];
+
+        while (n != NULL && (n->ai_family == info->nodes->ai_family) != (turn == 0))
+            n = n->ai_next;
+        if (n != NULL && n->ai_addrlen <= sizeof(struct sockaddr_storage))
             memcpy(&result->addresses[result->address_count++], n->ai_addr, n->ai_addrlen);
+        next[turn] = n != NULL ? n->ai_next : NULL;
+    }
 }
 
 static void on_answer(void *ctx, int status, int timeouts, struct ares_addrinfo *info);

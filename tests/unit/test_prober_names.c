@@ -240,6 +240,28 @@ TEST(a_name_that_is_deleted_is_told_but_not_at_the_first_failed_lookup)
     run_until(is_quiet, "the end of the warning");
 }
 
+static struct resolve_result resolved;
+
+static void on_resolved(void *ctx, const struct resolve_result *result, const struct error *err)
+{
+    (void)ctx;
+    assert_null(err);
+    resolved = *result;
+}
+
+TEST(the_addresses_of_a_name_alternate_between_the_families)
+{
+    begin_with_a_name();
+    name_leads_to("2001:db8::1 many.test\n2001:db8::2 many.test\n2001:db8::3 many.test\n192.0.2.8 many.test\n192.0.2.9 "
+                  "many.test\n");
+    (void)resolve_begin(w->resolver, "many.test", 20000, on_resolved, NULL);
+    while (resolved.address_count == 0)
+        (void)uv_run(&w->loop, UV_RUN_ONCE);
+    assert_int_equal(resolved.address_count, 5);
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_not_equal(resolved.addresses[i].ss_family, resolved.addresses[i + 1].ss_family);
+}
+
 static struct target *target_of_the_site(void)
 {
     return (struct target *)((uintptr_t)prober_sight(w->prober, 0, 0) - offsetof(struct target, sight));
