@@ -374,6 +374,7 @@ static struct json_t *site_body(const struct ctl *ctl, const char *site)
 static int await_commits(const struct ctl *ctl, const char *from, int64_t began_us)
 {
     int64_t patience_ms = ctl->timeout_ms > 0 ? ctl->timeout_ms : COMMITS_MS_DEFAULT;
+    bool said = false;
 
     do {
         struct json_t *service = ctl_try_get(ctl, ctl_service_path(ctl, "").text);
@@ -383,6 +384,11 @@ static int await_commits(const struct ctl *ctl, const char *from, int64_t began_
         json_free(service);
         if (pass)
             return CTL_OK;
+        if (!said)
+            (void)fprintf(ctl->err,
+                          "coordctl: waits up to %s for a standby to confirm the writes; Ctrl-C ends only this wait\n",
+                          ctl_span(patience_ms).text);
+        said = true;
         (void)usleep(FOLLOW_MS * 1000);
     } while (clock_now_us() - began_us < patience_ms * 1000);
     (void)fprintf(
