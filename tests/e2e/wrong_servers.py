@@ -267,6 +267,7 @@ def a_foreign_database_is_never_promoted(stage: Stage) -> None:
     standby.stop()
     shutil.rmtree(standby.data_dir)
     shutil.rmtree(standby.run_dir)
+    stage.two_primaries = True  # while the foreign database is made, a writer reaches it
     standby.create_primary()
     standby.stop()
     (standby.data_dir / "standby.signal").touch()
