@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "deploy/deploy_command.h"
 #include "io/clock.h"
-#include "io/log.h"
 #include "io/secret.h"
 
 #define RESERVE_MS_MAX 100
@@ -273,18 +272,10 @@ void step_await_child(struct attempt *a, struct child *child)
     step_await(a, child, cancel_child);
 }
 
-void step_log_survivor(const struct attempt *a, const struct error *err)
-{
-    if (err != NULL && err->status == STATUS_UNKNOWN)
-        log_event(LOG_LEVEL_WARNING, "program_may_live_on", "service=%s step=%s error=%s", a->config.name, a->name,
-                  err->text);
-}
-
 static void on_program(void *ctx, const struct error *err)
 {
     struct attempt *a = ctx;
 
-    step_log_survivor(a, err);
     a->work->on_program(a, err);
 }
 

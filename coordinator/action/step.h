@@ -145,8 +145,6 @@ void step_query(struct attempt *a, const char *conninfo, const char *options, ui
 /* For an operation of any other adapter, which has just been begun. `cancel` finds it in a->awaited, and must make its callback come soon. */
 void step_await(struct attempt *a, void *awaited, void (*cancel)(struct attempt *a));
 void step_await_child(struct attempt *a, struct child *child);
-/* Logs a program that may have survived its kill. The attempt may have been given up by now, and then its result is shown nowhere. `err` may be NULL. */
-void step_log_survivor(const struct attempt *a, const struct error *err);
 
 /* For the attempt's owner: at most once, and only before attempt_end(), which then follows soon. */
 void step_cancel(struct attempt *a);

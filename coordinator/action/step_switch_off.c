@@ -90,7 +90,6 @@ static void on_ended(void *ctx, const struct child_result *result, const struct 
     char said[SAID_MAX_BYTES];
 
     d->child = NULL;
-    step_log_survivor(o->a, err);
     if (err != NULL) {
         step_failed(o->a, "%s", err->text);
     } else if (!succeeded(d->phase, result)) {

@@ -188,9 +188,6 @@ static void conclude(struct child *c, int supervisor_signal)
                   TEXT_SHORT(c->program, 200), strerror(number), number);
     } else if ((number = control_said(c, "exited")) >= 0) {
         c->result.exit_code = number;
-        if (control_said(c, "stuck") >= 0) /* the program's answer stands: to drop it would not end the other process */
-            log_event(LOG_LEVEL_WARNING, "program_may_live_on", "program=%s error=%s", c->program,
-                      "a process that it has left does not die of SIGKILL (behind sudo?)");
     } else if ((number = control_said(c, "signaled")) >= 0 && control_said(c, "stuck") < 0) {
         error_set(&c->err, STATUS_FAILED, "%s was ended by signal %d (%s)", TEXT_SHORT(c->program, 200), number,
                   strsignal(number));
@@ -208,6 +205,11 @@ static void conclude(struct child *c, int supervisor_signal)
                   TEXT_SHORT(c->program, 200), c->supervisor_late ? "hung and was killed" : "was killed",
                   supervisor_signal);
     }
+    /* The caller may have given the program up by now. An exit code stands: to drop it would not end the survivor. */
+    if (c->err.status == STATUS_UNKNOWN || control_said(c, "stuck") >= 0)
+        log_event(LOG_LEVEL_WARNING, "program_may_live_on", "program=%s error=%s", c->program,
+                  c->err.status != STATUS_OK ? c->err.text
+                                             : "a process that it has left does not die of SIGKILL (behind sudo?)");
 }
 
 /* The supervisor has exited, so all its output and the program's is in the pipes. Reads that without waiting for the end of file, which a background
