@@ -490,7 +490,7 @@ static void connection_next(struct connection *c)
         return;
     if (c->peer_ended && wants(c))
         http_connection_close(c);
-    else if (!c->peer_ended && (c->keep_alive || c->phase == STREAMING) && channel_resume(c->channel) != STATUS_OK)
+    else if (!c->peer_ended && c->keep_alive && channel_resume(c->channel) != STATUS_OK)
         http_connection_close(c);
 }
 

@@ -230,14 +230,13 @@ static void compare_name(struct target *t, const struct resolve_result *result)
 static void on_tried_elsewhere(void *ctx, const struct probe_result *result)
 {
     struct target *t = ctx;
+    const struct resolve_result other = { .address_count = 1, .addresses = { t->trial_address } };
 
     t->tries = false;
     if (result == NULL || t->closing || !target_is_current(t, &state_of(t)->services[t->service]) || !t->in_vain ||
         result->outcome != PROBE_OK || !is_same_server(&result->view, &t->seen))
         return;
-    t->name_flaw[0] = '\0';
-    (void)locate(
-        t, &(struct resolve_result){ .address_count = 1, .addresses = { t->trial_address } }); /* it logs its failure */
+    (void)locate(t, &other); /* it logs its failure */
 }
 
 /* While the kept connection answers, one lost packet must not cost it. And a move would forget that the name is wrong. */
@@ -257,8 +256,8 @@ void target_try_elsewhere(struct target *t)
 
     if (!may_try_elsewhere(t) || !resolver_recall(t->owner.config->resolver, t->place.host, t->place.port, &known))
         return;
-    for (size_t i = 0; i < 2 * known.address_count;
-         i++) { /* first those of the other family: a whole one may be lost */
+    /* The first round takes only the other family: a whole one may be lost. */
+    for (size_t i = 0; i < 2 * known.address_count; i++) {
         const struct sockaddr_storage *other = &known.addresses[t->trial_count++ % known.address_count];
 
         if (i < known.address_count ? other->ss_family != family
