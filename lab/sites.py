@@ -355,8 +355,8 @@ class Lab:
                 found += [f"{log}: {line}" for line in log.read_text(errors="replace").splitlines() if CRASH_LINE.search(line)]
         for log in sorted((self.work / "log").glob("*.postgres.log")):
             text = log.read_text(errors="replace")
-            if "No space left on device" not in text:  # PostgreSQL aborts when its WAL finds no room
-                found += [f"{log}: {line}" for line in text.splitlines() if SERVER_CRASH_LINE.search(line)]
+            excused = signal.SIGABRT if "No space left on device" in text else 0  # PostgreSQL aborts when its WAL finds no room
+            found += [f"{log}: {line}" for line in text.splitlines() if (ended := SERVER_CRASH_LINE.search(line)) and int(ended[1]) != excused]
         if found:
             raise Crash("something has crashed: " + "\n".join(found[:5]))
 
