@@ -47,8 +47,8 @@ struct http {
     CURL *easy;
     struct http_mailing *mail; /* NULL: HTTP */
     bool in_multi;
-    bool
-        in_thread; /* until on_mail_closed the thread owns `easy`, `mail_code` and all that libcurl's callbacks write */
+    curl_socket_t fd; /* that libcurl has us watch for this request; CURL_SOCKET_BAD: none */
+    bool in_thread;   /* until on_mail_closed the thread owns `easy`, `mail_code` and what libcurl's callbacks write */
     uv_thread_t thread;
     uv_async_t mail_over;
     CURLcode mail_code;
@@ -132,8 +132,11 @@ static int on_socket(CURL *easy, curl_socket_t fd, int what, void *ctx, void *wa
 {
     struct http_client *c = ctx;
     struct socket_watch *w = watch;
+    struct http *h = NULL; /* libcurl closes kept connections with a handle of its own */
 
-    (void)easy;
+    (void)curl_easy_getinfo(easy, CURLINFO_PRIVATE, (char **)&h);
+    if (h != NULL && (what != CURL_POLL_REMOVE || h->fd == fd))
+        h->fd = what != CURL_POLL_REMOVE ? fd : CURL_SOCKET_BAD;
     if (what == CURL_POLL_REMOVE) {
         if (w != NULL)
             uv_close((uv_handle_t *)&w->poll, on_watch_closed);
@@ -236,6 +239,9 @@ static void conclude(struct http *h)
         return; /* on_resolved or on_mail_closed continues */
     if (h->in_multi) {
         h->in_multi = false;
+        /* After an ordinary close the kernel sends on for minutes, so the request could arrive after that of a later operation. */
+        if (h->fd != CURL_SOCKET_BAD)
+            (void)setsockopt(h->fd, SOL_SOCKET, SO_LINGER, &(struct linger){ .l_onoff = 1 }, sizeof(struct linger));
         (void)curl_multi_remove_handle(h->client->multi, h->easy);
     }
     if (!uv_is_closing((uv_handle_t *)&h->timer))
@@ -562,6 +568,7 @@ struct http *http_begin(struct http_client *client, const struct http_request *r
     ASSERT(uv_timer_init(client->loop, &h->timer) == 0);
     h->timer.data = h;
     h->client = client;
+    h->fd = CURL_SOCKET_BAD;
     h->timeout_ms = request->timeout_ms;
     h->begun_us = clock_now_us();
     h->body_bytes_max = request->response_bytes_max;

@@ -68,6 +68,7 @@ typedef void (*http_cb)(void *ctx, const struct http_response *response, const s
 
 /* Copies `request` with all its texts. */
 struct http *http_begin(struct http_client *client, const struct http_request *request, http_cb done, void *ctx);
+/* After a cancel or the deadline, no more of an HTTP request leaves this host. What has left may still take effect. */
 void http_cancel(struct http *h);
 
 #endif

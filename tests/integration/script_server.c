@@ -46,6 +46,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     struct script_connection *c = stream->data;
     struct script_server *s = c->server;
 
+    s->reset_count += n == UV_ECONNRESET;
     if (n < 0 || (s->resets && c->answered)) {
         connection_close(c);
         return;

@@ -18,6 +18,7 @@ struct script_server {
     bool keep_open; /* after the answer */
     bool resets;    /* ends with a reset: right after the answer or, with keep_open, in place of the second one */
     int connection_count;
+    int reset_count;     /* of connections that the client has ended with a reset */
     char received[4096]; /* of all connections */
     size_t received_bytes;
     struct script_connection {

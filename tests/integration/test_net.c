@@ -530,3 +530,37 @@ TEST(requests_are_canceled_at_each_stage)
     }
     script_server_stop(&server);
 }
+
+/* After an ordinary close the kernel would go on sending what the server has not acknowledged. */
+TEST(a_request_that_is_given_up_ends_with_a_reset)
+{
+    char url[64];
+    struct http_request request = { .method = "PUT", .url = url, .response_bytes_max = 10 };
+
+    for (int way = 0; way < 3; way++) {
+        bool canceled = way > 0, kept = way == 2;
+        struct http *h;
+
+        script_server_start(&server, &loop, OK_ANSWER);
+        server.keep_open = true;
+        if (kept)
+            http("GET", server.port, "/", WAIT_MS, 10, NULL);
+        server.answer = NULL;
+        server.received_bytes = 0;
+        (void)snprintf(url, sizeof url, "http://127.0.0.1:%u/", server.port);
+        request.timeout_ms = canceled ? WAIT_MS : 3 * SHORT_MS;
+        request.fresh_connection = !kept;
+        reset();
+        h = http_begin(client, &request, on_response, NULL);
+        while (server.received_bytes == 0)
+            (void)uv_run(&loop, UV_RUN_ONCE);
+        if (canceled)
+            http_cancel(h);
+        run(1);
+        while (server.connections[0].open)
+            (void)uv_run(&loop, UV_RUN_ONCE);
+        assert_int_equal(server.connection_count, 1);
+        assert_int_equal(server.reset_count, 1);
+        script_server_stop(&server);
+    }
+}
