@@ -65,7 +65,7 @@ struct http_server_options {
     uint32_t idle_timeout_ms;      /* between requests; 0: 60 s */
     uint32_t write_timeout_ms;     /* without the peer taking a byte; 0: 30 s */
     uint32_t handshake_timeout_ms; /* TLS; 0: 5 s */
-    /* Reports a connection on the port that was refused before its first request. May be NULL. `ctx` is the handler's. */
+    /* Reports a connection that the server has ended because of who its peer is or may be: the handler sees no request for it. May be NULL. `ctx` is the handler's. */
     void (*on_refused)(void *ctx, const char *address, const char *why);
 };
 

@@ -233,13 +233,15 @@ static int on_field(llhttp_t *parser, const char *at, size_t length)
 /* A browser shows its user's certificate whichever page makes it send a request. With a POST it always sends Origin, and other clients never do. */
 static int on_field_complete(llhttp_t *parser)
 {
+    static const char why[] = "a web page may look, and change nothing: the request has the header Origin";
     struct connection *c = parser->data;
     bool origin = c->field_bytes == sizeof c->field && strncasecmp(c->field, "origin", sizeof c->field) == 0;
 
     c->field_bytes = 0;
-    if (origin && parser->method != HTTP_GET && parser->method != HTTP_HEAD)
-        return parser_refuse(c, 403, "a web page may look, and change nothing: the request has the header Origin");
-    return HPE_OK;
+    if (!origin || parser->method == HTTP_GET || parser->method == HTTP_HEAD)
+        return HPE_OK;
+    http_server_refused(c->server, c->address, why);
+    return parser_refuse(c, 403, why);
 }
 
 /* Only a services file is large. Hundreds of peers that may not apply one can be connected at once. */

@@ -26,11 +26,21 @@ TEST(a_request_reaches_the_handler_with_its_parts_and_its_peer)
     assert_int_equal(peer_uid, getuid());
 }
 
+static unsigned pages_refused;
+
+static void on_page_refused(void *ctx, const char *address, const char *why)
+{
+    (void)ctx;
+    assert_string_equal(address, "local");
+    assert_says(why, "the header Origin");
+    pages_refused++;
+}
+
 TEST(a_web_page_may_look_and_change_nothing)
 {
     int fd;
 
-    begin((struct http_server_options){ 0 });
+    begin((struct http_server_options){ .on_refused = on_page_refused });
     assert_says(whole("POST /a HTTP/1.1\r\nHost: h\r\nOrigin: https://example.org\r\n\r\n"), "\"status\":\"refused\"");
     fd = dial();
     assert_true(put(fd, "POST /a HTTP/1.1\r\nori", 21));
@@ -42,6 +52,7 @@ TEST(a_web_page_may_look_and_change_nothing)
     assert_int_equal(handled, 0);
     assert_says(whole("GET /a HTTP/1.1\r\nOrigin: null\r\nConnection: close\r\n\r\n"), "200 OK");
     assert_says(whole("POST /a HTTP/1.1\r\nOriginal: 1\r\nOrigi: 1\r\nConnection: close\r\n\r\n"), "200 OK");
+    assert_int_equal(pages_refused, 2);
 }
 
 TEST(the_loop_gets_a_turn_between_many_connections)
