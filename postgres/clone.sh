@@ -13,13 +13,17 @@
 #   - the standby's configuration files are not copied, so the copy follows, archives and subscribes to nothing; and nothing that runs in the copy reaches a network
 #   - `drop` deletes nothing without the mark. Both `drop` and `make` may be interrupted and started again
 set -euo pipefail
-[ "${1:-}" = run ] || export LC_ALL=C PGCONNECT_TIMEOUT=10
-umask 077
+[ "${1:-}" = run ] || { export LC_ALL=C PGCONNECT_TIMEOUT=10; umask 077; }
 order=${1:-} home=${2:-} self=$(realpath "$0")
 [ -x . ] || cd / # find fails in a directory that it may not enter
 copy=$home/data run=$home/run log=$home/log mark=$home/data/coord.clone
 slot=coord_drill copier= given_up='the copy was given up: the disk gets full'
 fail() { echo "$*" >&2; exit 1; }
+
+# Waits are not timed with $SECONDS: it follows the wall clock.
+uptime_s() { local up; read -r up _ 2>/dev/null </proc/uptime || up=$SECONDS; echo "${up%.*}"; } # ProcSubset= hides the file
+begin_wait() { wait_began=$(uptime_s); }
+waited_s() { echo $(($(uptime_s) - wait_began)); }
 
 # --- the end ---
 
@@ -32,9 +36,9 @@ files() { find "$copy" -mindepth 1 ! -path "$mark" 2>/dev/null || true; }
 drop() {
     local pids inside
     [[ -e $mark || ! -e $copy ]] || { inside=$(ls -A "$copy" 2>/dev/null) && [ -z "$inside" ]; } || fail "$copy holds a database without the mark of a drill's copy, and is left alone"
-    SECONDS=0
+    begin_wait
     while pids=$(processes) && [ -n "$pids$(files)" ]; do
-        [ $SECONDS -lt 60 ] || fail "it cannot be removed: $pids $(files | head -1)"
+        [ "$(waited_s)" -lt 60 ] || fail "it cannot be removed: $pids $(files | head -1)"
         [ -z "$pids" ] || kill -KILL $pids 2>/dev/null || true # the copy's unwritten data does not matter
         find "$copy" -type d ! -perm -u=rwx -exec chmod u+rwx {} \; 2>/dev/null || true
         find "$copy" -mindepth 1 ! -path "$mark" -delete 2>/dev/null || sleep 0.1
@@ -198,9 +202,9 @@ open_for_pods() {
         setsid -f socat "TCP$family-LISTEN:$port,bind=${listen%:*},reuseaddr,nodelay,fork,backlog=128,max-children=500" UNIX-CONNECT:../run/pods
         run_inside setsid -f socat UNIX-LISTEN:../run/pods,fork,backlog=128 TCP4:127.0.0.1:5432,bind=127.0.0.2,nodelay
     ) </dev/null >>"$log" 2>&1 9<&-
-    SECONDS=0
+    begin_wait
     until [ -S "$run/pods" ] && ss -Hltnp "src $listen" | grep '"socat"' >/dev/null; do
-        [ $SECONDS -lt 20 ] || fail "the clone cannot listen at $listen (drill_listen): is the port free, and the address this host's?"
+        [ "$(waited_s)" -lt 20 ] || fail "the clone cannot listen at $listen (drill_listen): is the port free, and the address this host's?"
         sleep 0.1
     done
     cat >"$run/pods.yaml" <<END
@@ -262,11 +266,11 @@ clear_pods() {
     local found
     found=$(leak_in_manifests)
     [ -z "$manifests" ] || [ -n "$found" ] || kube delete --ignore-not-found "$manifests"
-    SECONDS=0
+    begin_wait
     while true; do
         found=$(kube get pods,persistentvolumeclaims,jobs -o name)
         [ -n "$found" ] || break
-        [ $SECONDS -lt "${COORD_PODS_END_S:-120}" ] || fail "$(wc -l <<<"$found") left in $space, first ${found%%$'\n'*}"
+        [ "$(waited_s)" -lt "${COORD_PODS_END_S:-120}" ] || fail "$(wc -l <<<"$found") left in $space, first ${found%%$'\n'*}"
         sleep 1
     done
     kube delete --ignore-not-found networkpolicy/coord-clone secret/coord-clone
@@ -287,10 +291,10 @@ promote() {
         fail "the copy does not start: $(grep -m1 'FATAL\|PANIC' "$log" || tail -1 "$log")"
     rm "$copy/postmaster.opts" # pg_ctl restart would pass that setting on to a server outside the namespaces
     said=$("$bin/pg_ctl" promote -W -D "$copy" 2>&1) || ! "$bin/pg_ctl" status -D "$copy" >/dev/null || fail "the copy cannot be promoted: $said"
-    SECONDS=0
+    begin_wait
     until "$bin/pg_isready" -q -h "$run" -p 5432 -U "$account" -d postgres; do
         "$bin/pg_ctl" status -D "$copy" >/dev/null || fail "the copy cannot be promoted: $(grep 'FATAL\|PANIC' "$log" | grep -vm1 'the database system is' || tail -1 "$log")"
-        [ $SECONDS -lt 86400 ] || fail "the copy has not finished its replay in a day"
+        [ "$(waited_s)" -lt 86400 ] || fail "the copy has not finished its replay in a day"
         sleep 0.1
     done
 }

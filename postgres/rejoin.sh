@@ -15,7 +15,7 @@
 #   - while the data directory is rewritten it lies in DATA_DIR.rejoining, so nobody can start the server on it
 #   - the directory comes back with standby.signal in it; a directory that a new copy replaces is deleted only when the copy streams
 set -euo pipefail
-callers_locale=${LC_ALL:-} callers_timeout=${PGCONNECT_TIMEOUT:-}
+callers_locale=${LC_ALL:-} callers_timeout=${PGCONNECT_TIMEOUT:-} callers_umask=$(umask)
 export LC_ALL=C PGCONNECT_TIMEOUT=10
 umask 077
 [ -x . ] || cd / # find fails in a directory that it may not enter
@@ -35,6 +35,11 @@ seal_time=946684800 # fencing/lease_guard/seal.h
 unsaved='not saved, since the table was dropped, emptied or rewritten afterwards'
 delayed='it follows only after its recovery_min_apply_delay: wait for that, or reset it'
 fail() { echo "$*" >&2; exit 1; }
+
+# Waits are not timed with $SECONDS: it follows the wall clock, which is often set soon after a machine has come back.
+uptime_s() { local up; read -r up _ 2>/dev/null </proc/uptime || up=$SECONDS; echo "${up%.*}"; } # ProcSubset= hides the file
+begin_wait() { wait_began=$(uptime_s); }
+waited_s() { echo $(($(uptime_s) - wait_began)); }
 
 # Whoever owns the database may have put functions of their own first in its search path. A standby refuses every serializable query.
 options='-c search_path=pg_catalog,pg_temp -c default_transaction_isolation=read\ committed -c statement_timeout=0 -c idle_session_timeout=0'
@@ -207,8 +212,8 @@ may_rewrite() {
     local checkpointed
     check_layout
     try_tablespaces
-    SECONDS=0
-    while checkpointed=$(at_primary 'SELECT timeline_id FROM pg_control_checkpoint()') && [[ $checkpointed != "$timeline" && $SECONDS -lt 600 ]]; do
+    begin_wait
+    while checkpointed=$(at_primary 'SELECT timeline_id FROM pg_control_checkpoint()') && [[ $checkpointed != "$timeline" && $(waited_s) -lt 600 ]]; do
         echo "waits up to ten minutes for the new primary's first checkpoint: CHECKPOINT there ends that" >"$begun/progress"
         sleep 1
     done
@@ -244,8 +249,8 @@ end_orphans() {
     for process in $(standing_in_data); do
         # It is looked for again, since its number may have passed to another server's process meanwhile.
         [[ $(standing_in_data)$'\n' = *$process$'\n'* ]] && grep -qsa '^postgres: ' "$process/cmdline" && kill -KILL "${process##*/}" 2>/dev/null || continue
-        SECONDS=0
-        while [[ -e $process/cwd && $SECONDS -lt 10 ]]; do sleep 0.1; done
+        begin_wait
+        while [[ -e $process/cwd && $(waited_s) -lt 10 ]]; do sleep 0.1; done
     done
 }
 
@@ -872,14 +877,14 @@ at_standby() {
 
 await_streaming() {
     local seen query
-    SECONDS=0
+    begin_wait
     while "$bin/pg_ctl" status -D "$data" >/dev/null; do
         query=$(streamed_timeline)
         seen=$(at_standby "SELECT CASE WHEN pg_is_in_recovery() THEN ($query) ELSE -1 END")
         [ "$seen" != "$timeline" ] || return 0
         [ "$seen" != -1 ] || fail "somebody has started the old server again meanwhile"
-        [[ $SECONDS -lt 20 || $(replay_waits_for) != RecoveryApplyDelay ]] || fail "$delayed"
-        [ $SECONDS -lt 900 ] || fail "it runs as a standby, and receives nothing: see its own log; if WAL 'has already been removed', make a new copy"
+        [[ $(waited_s) -lt 20 || $(replay_waits_for) != RecoveryApplyDelay ]] || fail "$delayed"
+        [ "$(waited_s)" -lt 900 ] || fail "it runs as a standby, and receives nothing: see its own log; if WAL 'has already been removed', make a new copy"
         sleep 0.5
     done
     check_limits
@@ -889,6 +894,7 @@ await_streaming() {
 # The server would keep this script's variables for its life, and give its own connections that timeout.
 run_start() (
     LC_ALL=$callers_locale PGCONNECT_TIMEOUT=$callers_timeout
+    umask "$callers_umask"
     [ -n "$LC_ALL" ] || unset LC_ALL
     [ -n "$PGCONNECT_TIMEOUT" ] || unset PGCONNECT_TIMEOUT
     exec "${start[@]}" 8<&- 9>&- >&2
@@ -906,13 +912,13 @@ replay_waits_for() { at_standby "SELECT coalesce(wait_event, '-') FROM pg_stat_g
 stands_still() {
     local seen query position before='' patience=20 fork
     fork=$(end_of_timeline "$own_timeline")
-    SECONDS=0
-    while [ $SECONDS -lt $patience ]; do
+    begin_wait
+    while [ "$(waited_s)" -lt $patience ]; do
         query=$(streamed_timeline) || exit
         seen=$(at_standby "SELECT coalesce(($query), 0), pg_last_wal_replay_lsn()") || exit
         read -r seen position <<<"$seen"
         [ "${seen:-0}" != "$timeline" ] || return 1
-        [ "${position:-}" = "$before" ] || SECONDS=0 before=${position:-} patience=20
+        [ "${position:-}" = "$before" ] || { begin_wait; before=${position:-} patience=20; }
         [[ -z $fork || -z $before || $(number "$before") -le $(number "$fork") || $(replay_waits_for) != RecoveryRetrieveRetryInterval ]] || patience=2
         sleep 0.5
     done

@@ -208,6 +208,7 @@ class CloneTest(unittest.TestCase):
         said = run_as_account(*self.command("run"), "sh", "-c", f"{BIN}/psql -XAt postgres -c 'SHOW cluster_name'; readlink /proc/self/ns/net; "
                               "cd /; sleep 600 >/dev/null 2>&1 & echo $!").stdout.split()
         self.assertEqual(said[0], "drill")
+        self.assertEqual(run_as_account("bash", "-c", 'umask 027 && exec "$@"', "bash", *self.command("run"), "sh", "-c", "umask").stdout, "0027\n")
         self.assertNotEqual(said[1], os.readlink("/proc/self/ns/net"))
         self.assertEqual(self.target(f"/proc/{said[2]}/cwd"), "/")
         self.clone("drop")

@@ -275,15 +275,16 @@ class RejoinTest(Pair):
         self.assert_whole()
         self.assert_saved()
 
-    def test_it_waits_for_the_new_primarys_first_checkpoint(self):
+    def test_it_waits_for_the_new_primarys_first_checkpoint_whatever_the_wall_clock_does(self):
         self.await_replay()
         checkpointer = self.new.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")[0][0]
         os.kill(checkpointer, signal.SIGSTOP)
         self.new.sql("SELECT pg_promote()")
         self.new.must_open(epoch=2)
+        self.shim("leaps", "set -T; trap 'SECONDS=$((SECONDS + 1000))' DEBUG")  # libfaketime has no effect on bash
         with ThreadPoolExecutor(1) as pool:
             try:
-                rejoin = pool.submit(self.rejoin)
+                rejoin = pool.submit(self.rejoin, environment={"BASH_ENV": f"{self.old.directory}/shims/leaps"})
                 wait_until(lambda: rejoin.done() or os.path.exists(f"{self.old.data}.rejoining/progress"), "its wait")
             finally:
                 os.kill(checkpointer, signal.SIGCONT)

@@ -181,7 +181,9 @@ class FilesTest(Pair):
         self.part()
         seen = f"{self.old.directory}/environment"
         command = self.command()
-        run_as_account(*command[:6], "bash", "-c", 'env >"$0" && exec "$@"', seen, *command[6:], environment={"LC_ALL": "C.UTF-8", "COORD_SITE": "site-a"})
+        run_as_account("bash", "-c", 'umask 027 && exec "$@"', "bash", *command[:6], "bash", "-c", 'env >"$0" && exec "$@"', seen, *command[6:],
+                       environment={"LC_ALL": "C.UTF-8", "COORD_SITE": "site-a"})
+        self.assertEqual(os.stat(seen).st_mode & 0o777, 0o640)
         self.old.running = True
         with open(seen, encoding="utf-8") as file:
             self.assertEqual(sorted(re.findall("^(?:LC_ALL|PGCONNECT_TIMEOUT|COORD_SITE)=.*", file.read(), re.M)), ["COORD_SITE=site-a", "LC_ALL=C.UTF-8"])
