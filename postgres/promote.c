@@ -12,6 +12,13 @@
  * the next rejoin removes it. */
 #define RETRY_INTERVAL_MS_MAX "100"
 
+/* With summarize_wal and an archive, a promotion waits for the walsummarizer, which sleeps for up to 30 s once WAL has stopped coming. A reload
+ * wakes it. Each reload is a line in the server's log, so they get rarer during a long replay. */
+#define WAKE_EVERY_US 200000
+#define WAKE_SLOWDOWN 8
+
+#define ASK_SQL "SELECT pg_is_in_recovery(), CASE WHEN pg_is_in_recovery() THEN " SESSION_BACKLOG_SQL " END"
+
 /* The steps, in order. Each step begins when the previous step has its answer. */
 enum promote_phase { LOOK, NAMES, INTERVAL, RELOAD, PROMOTE, ASK, ASKED, POSITION, LAST };
 
@@ -21,13 +28,15 @@ struct promote {
     instance_id instance;
     bool set_names;
     bool set_interval;
+    bool summarizes;
+    int64_t wake_us;      /* when the summarizer is next woken */
     int64_t requested_us; /* 0: pg_promote was not sent yet */
 };
 
 static const char look_sql[] =
     "SELECT pg_is_in_recovery(), current_setting('synchronous_standby_names') <> '',"
     " (SELECT setting::int > " RETRY_INTERVAL_MS_MAX " FROM pg_settings WHERE name = 'wal_retrieve_retry_interval'),"
-    " current_setting('lease_guard.instance', true)";
+    " current_setting('lease_guard.instance', true), current_setting('summarize_wal', true) = 'on'";
 
 /* lease_guard shows the setting as on from the moment of a promotion until it opens. */
 #define WHEN_NO_WRITES_SQL                                                                                             \
@@ -73,6 +82,9 @@ const char *const promote_flaw_sql =
     " (SELECT 'with sync_replication_slots, a promotion waits for a silent primary; update to PostgreSQL 17.10 or 18.4'"
     "  WHERE current_setting('sync_replication_slots', true) = 'on'"
     "  AND current_setting('server_version_num')::int <@ '{[170000,170010),[180000,180004)}'::int4multirange),"
+    " (SELECT 'its walsummarizer fails, which can stop it in a promotion; see its log, or set summarize_wal = off'"
+    "  FROM pg_stat_get_activity(NULL) WHERE current_setting('summarize_wal', true) = 'on'"
+    "  AND wait_event = 'WalSummarizerError'),"
     " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
     "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1),"
     " (SELECT 'a promotion fails if recovery_end_command is not found, or its ssh fails; end it with || true'"
@@ -87,6 +99,17 @@ static void look(struct promote *p)
     s->result.already_primary = !session_flag(s, 0);
     p->set_names = session_flag(s, 1);
     p->set_interval = !s->result.already_primary && session_flag(s, 2);
+    p->summarizes = session_flag(s, 4);
+}
+
+static void ask(struct promote *p)
+{
+    int64_t now_us = clock_now_us();
+    bool wakes = p->summarizes && now_us >= p->wake_us;
+
+    if (wakes)
+        p->wake_us = now_us + WAKE_EVERY_US + (now_us - p->requested_us) / WAKE_SLOWDOWN;
+    session_query(&p->session, wakes ? ASK_SQL ", pg_reload_conf()" : ASK_SQL);
 }
 
 static void alter_if(struct session *s, bool needed, const char *name, const char *value)
@@ -130,7 +153,7 @@ static void promote_step(struct session *s)
         session_query(s, "SELECT pg_promote(false)");
         return;
     case ASK:
-        session_query(s, "SELECT pg_is_in_recovery(), CASE WHEN pg_is_in_recovery() THEN " SESSION_BACKLOG_SQL " END");
+        ask(p);
         return;
     case ASKED:
         session_read_backlog(s, 1);
