@@ -647,8 +647,8 @@ find_settings() {
         config_file=${BASH_REMATCH[1]}/postgresql.conf
     fi
     [ -z "$config_file" ] || settings+=(-c "config_file=$config_file")
-    # Crash recovery fails with less than the server had when it made its slots and prepared transactions.
-    for name in wal_level max_replication_slots max_prepared_transactions max_locks_per_transaction; do
+    # Crash recovery fails with less than the server had when it made its slots, origins and prepared transactions.
+    for name in wal_level max_replication_slots max_active_replication_origins max_prepared_transactions max_locks_per_transaction; do
         [[ ! $options =~ .*(${name//_/[-_]}=[^\"]*) ]] || settings+=(-c "${BASH_REMATCH[1]}")
     done
     [[ $options =~ .*(shared[-_]preload[-_]libraries=.*)\" ]] || return 0

@@ -149,6 +149,15 @@ class LayoutsTest(Pair):
         self.old.configure({"wal_level": "replica"})
         self.assert_rewound_after_a_start_with("-D", self.old.data, "-o", "--wal-level=logical", first="SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')")
 
+    def test_so_may_the_number_of_origins(self):
+        name = "max_active_replication_origins" if int(self.old.sql("SHOW server_version_num")[0][0]) >= 180000 else "max_replication_slots"
+        self.old.stop()
+        self.new.stop()
+        self.new.configure({name: "20"})
+        self.new.start()
+        origins = "SELECT pg_replication_origin_create('o' || i), pg_replication_origin_advance('o' || i, '0/1') FROM generate_series(1, 12) i"
+        self.assert_rewound_after_a_start_with("-D", self.old.data, "-o", f"-c {name}=20", first=origins)
+
 
 if __name__ == "__main__":
     unittest.main()
