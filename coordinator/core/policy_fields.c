@@ -263,8 +263,8 @@ static const struct field service_fields[] = {
                   "it, so without a standby no write is. sync_degradable: like sync while a standby confirms, "
                   "otherwise like async. See docs/replication.md."),
     FIELD(service_config, max_lag_bytes, "max_lag", SIZE, .fallback = "64MiB",
-          .help = "A standby that lacks more WAL than this is not ready, and is not promoted. This limits the data "
-                  "that may be lost."),
+          .help = "A standby that lacks more WAL than this is not ready, and is not promoted. This limits the loss, "
+                  "except for what a primary that is cut off writes until its lease ends."),
     FIELD(service_config, max_lag_ms, "max_lag_seconds", INT, .scale = 1000, .unit = "seconds", .min = 1, .max = 86400,
           .fallback = "10",
           .help =
