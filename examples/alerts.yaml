@@ -3,13 +3,33 @@
 groups:
   - name: coord
     rules:
+      # The nodes that know no leader, and have missed a later epoch of the service.
+      - record: coord:left_behind
+        expr: >
+          (coord_service_epoch and on (instance) coord_leader_known == 0)
+          < on (service) group_left max by (service) (coord_service_epoch and on (instance) coord_leader_known == 1)
       - alert: CoordServiceCritical
-        expr: max by (service) (coord_service_health) == 2
+        expr: max by (service) (coord_service_health unless on (instance, service) coord:left_behind) == 2
         for: 1m
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.service }}: clients may be unable to write"
           action: "coordctl status {{ $labels.service }}; docs/runbook.md"
+      # It lasts until the network is mended. You may silence it without silencing the new primary.
+      - alert: CoordCutOffNodeCritical
+        expr: coord_service_health == 2 and on (instance, service) coord:left_behind
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.service }}: the others have gone on without {{ $labels.instance }}, which is cut off and calls it critical"
+          action: "coordctl status {{ $labels.service }} there: its server must take no writes"
+      - alert: CoordNodeDoubled
+        expr: coord_node_doubled == 1
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }}: two processes may connect as one node, which can make two primaries"
+          action: "coordctl status there names the node; if a copy of its machine runs, switch the copy off"
       - alert: CoordNoLeader
         expr: max(coord_leader_known) == 0 or absent(coord_leader_known)
         for: 1m
@@ -66,7 +86,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.service }}: {{ $labels.site }} is {{ $value | humanizeDuration }} behind: so much would be lost"
+          summary: "{{ $labels.service }}: {{ $labels.site }} is {{ $value | humanizeDuration }} behind: up to so much would be lost"
           action: "look at the load and the network between the two servers; compare with max_lag_seconds"
       - alert: CoordNodeSilent
         expr: coord_node_heard == 0 and on (instance) coord_leads == 1
@@ -84,7 +104,9 @@ groups:
           action: "Prometheus's page of targets has the error; docs/alerts.md"
       # Nobody can scrape the node from then on, and load balancers refuse its checks. The other nodes still hear it.
       - alert: CoordCertificateEnded
-        expr: last_over_time(coord_certificate_expiry_seconds[1d]) < time()
+        expr: >
+          last_over_time(coord_certificate_expiry_seconds[1d]) < time()
+          or (last_over_time(coord_certificate_expiry_seconds[15d]) < time() and on (instance) up{job="coord"} == 0)
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }}: its {{ $labels.of }} has ended"
@@ -107,7 +129,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }}: the services file names a program or secret that this host does not list, or a step would fail here"
+          summary: "{{ $labels.instance }}: its node file lacks a program or secret or does not fit the cluster, or a step would fail here"
           action: "coordctl status there says what to mend"
       - alert: CoordAmazonKeys
         expr: coord_aws_identity_ok == 0
@@ -117,14 +139,14 @@ groups:
           summary: "{{ $labels.instance }} gets no keys for Amazon's services: a failover could not move a name at Route 53"
           action: "coordctl status there says why"
       - alert: CoordDrillOverdue
-        expr: min by (service, mode) (coord_drill_overdue) == 1
+        expr: min by (service, mode) (coord_drill_overdue unless on (instance) coord_leader_known == 0) == 1
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.service }}: the {{ $labels.mode }} drill is overdue"
           action: "coordctl drill schedule {{ $labels.service }}"
       - alert: CoordCheckFinds
-        expr: max by (service) (coord_check_score) < 100
+        expr: max by (service) (coord_check_score unless on (instance) coord_leader_known == 0) < 100
         for: 5m
         labels: { severity: ticket }
         annotations:

@@ -274,9 +274,11 @@ void api_get_metrics(const struct api_call *c)
     snapshot(out, &node);
     one(out, "coord_disk_free_bytes", "gauge", "Free on the disk of this node's log.", node.space.free_bytes);
     one(out, "coord_names_missing", "gauge",
-        "Programs and secrets that the services file names and this node's own file does not list, and steps whose "
-        "check fails here.",
+        "Programs and secrets that the services file names and this node's own file does not list, steps whose "
+        "check fails here, and one more if that file does not fit the cluster or a node is doubled.",
         api_judge_missing(s, &node, &judgement));
+    one(out, "coord_node_doubled", "gauge", "1 while two processes seem to connect to this node as the same member.",
+        node.doubled != 0);
     services(out, api, &node);
     standbys(out, api, "coord_standby_ready", "1 while the standby may be promoted by itself.", print_ready);
     standbys(out, api, "coord_standby_lag_bytes",

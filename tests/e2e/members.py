@@ -197,6 +197,7 @@ def status_names_a_node_that_runs_twice(stage: Stage) -> None:
                                netns=network.pid)
     stage.await_health("warning", "node a1 has a warning about this service")
     stage.expect(all("two processes connect as node c1" in node.get("/v1/status")[1] for node in (a1, lab.node("b1"))), "a1 and b1 name the node")
+    stage.expect("\ncoord_node_doubled 1\n" in a1.get("/metrics")[1], "and Prometheus hears of it")
     lab.processes.end(twin, signal.SIGKILL)
     lab.until(lambda: witness.service()["health"] == "ok", 90, "the end of the warning")
     stage.nothing_moved()

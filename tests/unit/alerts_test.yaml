@@ -152,7 +152,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, service: app, site: site-b }
             exp_annotations:
-              summary: "app: site-b is 1m 30s behind: so much would be lost"
+              summary: "app: site-b is 1m 30s behind: up to so much would be lost"
               action: look at the load and the network between the two servers; compare with max_lag_seconds
       - eval_time: 10m
         alertname: CoordNodeSilent
@@ -222,3 +222,37 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, service: app }
             exp_annotations: { summary: "app: the last check scores 90 of 100", action: coordctl drill check app }
+  - name: a node that is cut off hides neither, and what it says of the old primary has a name of its own
+    interval: 1m
+    input_series:
+      - { series: 'coord_leader_known{instance="a"}', values: '1x30' }
+      - { series: 'coord_leader_known{instance="cut-off"}', values: '0x30' }
+      - { series: 'coord_drill_overdue{service="app",mode="switchover",instance="a"}', values: '1x30' }
+      - { series: 'coord_drill_overdue{service="app",mode="switchover",instance="cut-off"}', values: '0x30' }
+      - { series: 'coord_check_score{service="app",instance="a"}', values: '70x30' }
+      - { series: 'coord_check_score{service="app",instance="cut-off"}', values: '100x30' }
+      - { series: 'coord_service_health{service="moved",instance="a"}', values: '0x30' }
+      - { series: 'coord_service_epoch{service="moved",instance="a"}', values: '2x30' }
+      - { series: 'coord_service_health{service="moved",instance="cut-off"}', values: '2x30' }
+      - { series: 'coord_service_epoch{service="moved",instance="cut-off"}', values: '1x30' }
+      - { series: 'coord_service_health{service="stays",instance="a"}', values: '0x30' }
+      - { series: 'coord_service_epoch{service="stays",instance="a"}', values: '1x30' }
+      - { series: 'coord_service_health{service="stays",instance="cut-off"}', values: '2x30' }
+      - { series: 'coord_service_epoch{service="stays",instance="cut-off"}', values: '1x30' }
+    promql_expr_test:
+      - expr: count by (alertname, service) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="CoordDrillOverdue",service="app"}', value: 1 }
+          - { labels: '{alertname="CoordCheckFinds",service="app"}', value: 1 }
+          - { labels: '{alertname="CoordCutOffNodeCritical",service="moved"}', value: 1 }
+          - { labels: '{alertname="CoordServiceCritical",service="stays"}', value: 1 }
+  - name: a doubled node pages
+    interval: 1m
+    input_series:
+      - { series: 'coord_node_doubled{instance="a"}', values: '1x2 0x30' }
+      - { series: 'coord_node_doubled{instance="b"}', values: '1x30' }
+    promql_expr_test:
+      - expr: count by (instance) (count_over_time(ALERTS{alertstate="firing",alertname="CoordNodeDoubled"}[10m]))
+        eval_time: 10m
+        exp_samples: [ { labels: '{instance="b"}', value: 1 } ]

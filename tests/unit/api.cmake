@@ -23,5 +23,5 @@ if(TARGET coord_api)
 endif()
 
 # What wakes people, against invented series: no server runs.
-add_test(NAME alerts COMMAND promtool test rules ${CMAKE_CURRENT_LIST_DIR}/alerts_test.yaml)
+add_test(NAME alerts COMMAND promtool test rules ${CMAKE_CURRENT_LIST_DIR}/alerts_test.yaml ${CMAKE_CURRENT_LIST_DIR}/alerts_days_test.yaml)
 set_tests_properties(alerts PROPERTIES LABELS unit)

@@ -19,6 +19,7 @@ TEST(health_metrics_and_primary_need_no_reading)
     assert_says(raw, "coord_snapshot_bytes 123456\n");
     assert_says(raw, "coord_snapshot_seconds 0.002400\n");
     assert_says(raw, "coord_names_missing 0\n");
+    assert_says(raw, "coord_node_doubled 0\n");
     assert_says(raw, "coord_node_connections_accepted_total 4\n");
     assert_says(raw, "coord_node_connections_refused_total{reason=\"certificate\"} 5\n");
     assert_says(raw, "coord_node_connections_refused_total{reason=\"hello\"} 6\n");
