@@ -13,6 +13,12 @@ const char *const upkeep_obstacle_sql =
     "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'no_rights'"
     " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END";
 
+#define FAR_BEHIND_SQL                                                                                                 \
+    "pg_last_wal_replay_lsn() - coalesce(confirmed_flush_lsn, restart_lsn) > "                                         \
+    "pg_size_bytes(current_setting('max_wal_size'))"
+/* The column came with PostgreSQL 17. */
+#define SYNCED_SQL "coalesce(to_jsonb(s)->'synced' = 'true', false)"
+
 const char *const upkeep_remark_sql =
     "SELECT coalesce((SELECT format('database %s is near a wraparound of its transaction or multixact ids,"
     " which stops writes at any site. End old transactions, and VACUUM it', datname) FROM pg_database"
@@ -43,7 +49,24 @@ const char *const upkeep_remark_sql =
     "  FROM (SELECT DISTINCT ON (datcollate, datcollversion) oid, datname, datcollversion FROM pg_database"
     "   WHERE datallowconn AND datcollversion IS NOT NULL OFFSET 0) kinds"
     "  WHERE datcollversion IS DISTINCT FROM pg_database_collation_actual_version(oid) LIMIT 1) END,"
-    /* As after a site was retired, or a standby was pointed at another server. */
+    /* As after a site was retired, or a standby was pointed at another server. A standby calls no slot 'extended'. */
     " (SELECT format('its unused replication slot %s keeps more WAL than max_wal_size."
     " Start what streams from it, or drop it there (pg_drop_replication_slot)', slot_name) FROM pg_replication_slots"
-    "  WHERE slot_type = 'physical' AND NOT active AND wal_status = 'extended' LIMIT 1))";
+    "  WHERE slot_type = 'physical' AND NOT active AND (wal_status = 'extended' OR pg_is_in_recovery()"
+    "  AND wal_status <> 'lost' AND " FAR_BEHIND_SQL ") LIMIT 1),"
+    /* An old primary's. A slot that somebody polls at the standby is unused, too, but keeps up. A failover slot is named at once: while it exists, the
+     * standby copies neither the new primary's of that name, nor those after it. */
+    " (SELECT format('its unused logical slot %s keeps WAL and old rows of the catalogs."
+    " Drop the slot at this standby (pg_drop_replication_slot), or start what reads from it', slot_name)"
+    "  FROM pg_replication_slots s WHERE pg_is_in_recovery() AND slot_type = 'logical' AND NOT active"
+    "  AND wal_status <> 'lost' AND NOT " SYNCED_SQL "  AND (to_jsonb(s)->'failover' = 'true' OR " FAR_BEHIND_SQL
+    ") LIMIT 1),"
+    " (SELECT format('its copy of the failover slot %s is not complete, so a move would lose that slot."
+    " Let its subscriber read from the primary', slot_name) FROM pg_replication_slots s"
+    "  WHERE temporary AND " SYNCED_SQL " LIMIT 1),"
+    /* A base backup gives a standby the primary's list, which names that standby itself. */
+    " (SELECT format('logical subscribers of this server would wait for the slot %s."
+    " Name only the slots of the other sites in synchronized_standby_slots, and let those stream', name)"
+    "  FROM regexp_split_to_table(lower(current_setting('synchronized_standby_slots', true)), '[\\s,\"]+') name"
+    "  WHERE name <> '' AND CASE WHEN pg_is_in_recovery() THEN name = current_setting('primary_slot_name')"
+    "  ELSE name NOT IN (SELECT slot_name FROM pg_replication_slots) END LIMIT 1))";

@@ -15,8 +15,8 @@ from tests.result import Result
 SOURCE = Path(__file__).resolve().parent.parent
 SUPPORTED = ("15", "16", "17", "18")
 GUARD = ("lease_guard", "test_lease_guard_worker")
-SERVER_TESTS = ("test_postgres", "test_postgres_summarizer", "test_probe_postgres", "test_probe_lines", "test_pg", "test_pg_tls",
-                "test_local_fence", "test_fence_container", "test_exec_steps")
+SERVER_TESTS = ("test_postgres", "test_postgres_slots", "test_postgres_summarizer", "test_probe_postgres", "test_probe_lines", "test_pg",
+                "test_pg_tls", "test_local_fence", "test_fence_container", "test_exec_steps")
 SCENARIOS = ("a_killed_site_is_replaced_and_its_old_server_refuses", "a_site_that_comes_back_follows_by_itself", "a_strict_pair_writes_only_while_it_is_whole",
              "a_switchover_loses_nothing_and_the_old_primary_follows_without_a_rewind",
              "a_standby_that_its_coordinator_may_not_promote_is_not_ready", "a_degradable_service_goes_on_without_its_standby_and_takes_it_back")

@@ -10,6 +10,9 @@ coord_test(test_postgres integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integrati
 coord_test(test_postgres_unsever integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integration/test_postgres_unsever.c
            LINKS coord_postgres coord_pg_fixture)
 
+coord_test(test_postgres_slots integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integration/test_postgres_slots.c
+           LINKS coord_postgres coord_pg_fixture)
+
 coord_test(test_postgres_summarizer integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integration/test_postgres_summarizer.c
            LINKS coord_postgres coord_pg_fixture)
 
