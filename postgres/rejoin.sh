@@ -721,8 +721,9 @@ check_limits() {
 }
 
 # The interval is the one that a sever or a promotion has left (postgres/sever.h). The last line may lack its end.
+# Without a dbname, sync_replication_slots copies nothing, and the copies that exist keep WAL and cannot be dropped.
 name_primary() {
-    local conninfo=${primary//\\/\\\\}
+    local conninfo="dbname=postgres ${primary//\\/\\\\}"
     sed -e "/^primary_conninfo\|^primary_slot_name\|^wal_retrieve_retry_interval = '99ms'/d" -e '$a\' || return
     printf "primary_conninfo = '%s'\nprimary_slot_name = '%s'\n" "${conninfo//\'/\'\'}" "$slot"
 }

@@ -416,6 +416,7 @@ class RejoinTest(Pair):
         self.assertEqual(self.rejoin(primary=primary).returncode, 0)
         wait_until(lambda: self.old.sql("SHOW primary_conninfo")[0][0].endswith(f" host='{place}' port='5432'") or self.rejoin(primary=primary) is None,
                    "a try in which the name answers within its second")
+        self.assertRegex(self.old.sql("SHOW primary_conninfo")[0][0], "^dbname=postgres ", "for sync_replication_slots")
 
     def test_a_restored_backup_of_the_new_primary_is_left_alone(self):
         self.part()
