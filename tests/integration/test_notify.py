@@ -279,6 +279,11 @@ class Notify(unittest.TestCase):
         self.assertIn("the server said: 554 Message rejected: Email", self.do(f"smtp://127.0.0.1:{port}", **{**MAIL, "from": "unverified@example.org"})[1])
         self.assertIn("expected http or https", self.do(f"smtp://127.0.0.1:{port}")[1])
 
+    def test_but_not_its_words_on_a_login(self) -> None:
+        _, port = self.mail_server(auth_require_tls=False, authenticator=lambda *one: AuthResult(
+            success=False, handled=False, message=f"535 what is {one[-1].password.decode()}"))
+        self.assertRegex(self.do(f"smtp://coord:hunter2@127.0.0.1:{port}", **MAIL)[1], "the server said: 535$")
+
     def test_a_refused_recipient_is_named_and_the_others_get_the_mail(self) -> None:
         box, port = self.mail_server()
         self.assertEqual(self.do(f"smtp://127.0.0.1:{port}", **{**MAIL, "recipients": ["nobody@example.org", "ops@example.org", "nobody2@example.org"]}),

@@ -138,6 +138,23 @@ TEST(the_other_address_of_a_name_is_taken_before_the_server_is_accused)
     assert_non_null(probe_of(MOVED, LOOK_CANARY));
 }
 
+TEST(one_of_the_other_family_comes_first)
+{
+    static const char *const addresses[] = { "192.0.2.1", "192.0.2.7", "2001:db8::7" };
+    struct resolve_result known = { .address_count = 3 };
+    unsigned trials = 0;
+
+    begin_with_a_name();
+    run_until(serves, "a primary");
+    for (unsigned i = 0; i < 3; i++)
+        assert_true(address_parse(addresses[i], 0, &known.addresses[i]));
+    resolver_remember(w->resolver, "db.test", site(0)->port, &known);
+    assert_null(fail_a_new_connection(PROBE_FAILED));
+    for (const struct fake *f = w->fakes; f < w->fakes + w->fake_count; f++)
+        trials += f->open > 0 && text_equal(f->address, addresses[2]);
+    assert_int_equal(trials, 1);
+}
+
 TEST(but_not_if_another_server_answers_there)
 {
     begin_with_two_addresses();
