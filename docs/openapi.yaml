@@ -7,7 +7,7 @@ info:
     forwards what has to enter the log to the leader and answers when it was applied. Reads come from this node's own applied state.
 
     Conventions
-    - Names (sites, nodes, services) are words, never numbers. `null` means "there is none" or "not known"; a key is never left out.
+    - Names (sites, nodes, services) are words, never numbers. `null` means "there is none" or "not known". A key is left out only where its description says so, and in the report of a drill, which has its operations in `moves`.
     - Every time is `..._ms`: milliseconds since 1970 UTC for a moment, a plain count for a span. Times are for display; nothing is decided by them.
     - `epoch`, `operation`, `index` are integers. `operation` is the log index of the entry that started it.
     - A refusal or failure is an HTTP status of 4xx or 5xx with an Error body. `status` says what a program can do about it, `message`
@@ -15,13 +15,14 @@ info:
     - No request names a person. On the socket the caller is who the kernel says it is (root, coordd's account and the members of the socket's group are
       operators, others nobody); on the port, who the certificate says: one URI among its alternative names, `coord:operator:NAME`, `coord:viewer:NAME` or
       `coord:node:ID` (a node may look, as a viewer does). Without a certificate, and on a port in the open, a caller is nobody.
-    - In its first moments, at most 3 s, a node does not know yet what the others decided while it was away: it answers 503 `no_leader`.
+    - In its first moments, at most 3 s, a node does not know yet what the others decided while it was away: it answers 503 `no_leader`, at every path under /v1 that needs a role.
     - A POST takes its keys from the body. With a query that this file does not name, it is answered 400 and does nothing.
     - A POST with the header `Origin` is answered 403: a browser would show its user's certificate on behalf of any web page.
     - HEAD is answered as GET is, without the body. A method that a path does not have is answered 405 with `Allow`, whoever asks.
     - A role that does not suffice is answered 403, counted (`coord_api_refused_total`) and logged; a certificate that is not valid here ends the TLS handshake.
     - On the port a name has 16 connections, and 8 of them may follow the events; whoever has all of them is answered 429, also counted and logged. Viewers and nodes together get half of the node's time, and wait beyond that.
-    - A change is answered when it was applied by the cluster and by this node: the next read at the same node shows it.
+    - A change is answered when it was applied by the cluster and by this node: the next read at the same node shows it. A node that is behind answers after 2 s all the same; a read there may then be old, or 404.
+    - A `reason` has at most 159 bytes of UTF-8. A longer one is answered 400.
 servers:
   - { url: "http://localhost", description: the socket }
   - { url: "https://{address}", description: the port, variables: { address: { default: "127.0.0.1:7401" } } }
@@ -107,7 +108,7 @@ paths:
               properties:
                 site: { type: string }
                 force: { type: array, items: { type: string }, description: "gates to override, by name" }
-                reason: { type: string, description: "required with `force`; stands in the report" }
+                reason: { type: string, maxLength: 159, description: "required with `force`; stands in the report" }
                 confirm: { type: string, description: "required with `force`: the name of the service, typed" }
                 dry_run: { type: boolean, description: "answer the gates and start nothing" }
       responses:
@@ -135,7 +136,7 @@ paths:
               required: [ site ]
               properties:
                 site: { type: string }
-                reason: { type: string, description: stands in the report }
+                reason: { type: string, maxLength: 159, description: stands in the report }
                 dry_run: { type: boolean, description: "answer the gates and start nothing" }
       responses:
         "403": { $ref: "#/components/responses/Forbidden" }
@@ -169,7 +170,7 @@ paths:
               properties:
                 site: { type: string, description: "where its steps act; left out: at the primary's" }
                 argument: { type: string, description: "its programs find it in COORD_ARGUMENT; one line of ASCII, 95 characters at most. No secret: it stands in the log" }
-                reason: { type: string, description: stands in the report }
+                reason: { type: string, maxLength: 159, description: stands in the report }
       responses:
         "403": { $ref: "#/components/responses/Forbidden" }
         "202": { description: started, content: { application/json: { schema: { $ref: "#/components/schemas/Started" } } } }
@@ -192,7 +193,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                reason: { type: string, description: stands in the report }
+                reason: { type: string, maxLength: 159, description: stands in the report }
       responses:
         "403": { $ref: "#/components/responses/Forbidden" }
         "202": { description: started, content: { application/json: { schema: { $ref: "#/components/schemas/Started" } } } }
@@ -244,7 +245,7 @@ paths:
                 site: { type: string, description: "where to; left out: where a failover would go" }
                 soak_ms: { type: integer, description: "the service serves there for so long, at most 7 days" }
                 stay: { type: boolean, description: "and until a person brings it home, by a switchover" }
-                reason: { type: string, description: stands in the report }
+                reason: { type: string, maxLength: 159, description: stands in the report }
       responses:
         "403": { $ref: "#/components/responses/Forbidden" }
         "200": { description: begun, content: { application/json: { schema: { $ref: "#/components/schemas/Drill" } } } }
@@ -268,7 +269,7 @@ paths:
               additionalProperties: false
               properties:
                 site: { type: string, description: "left out: where a failover would go" }
-                reason: { type: string }
+                reason: { type: string, maxLength: 159 }
       responses:
         "403": { $ref: "#/components/responses/Forbidden" }
         "200": { description: begun, content: { application/json: { schema: { $ref: "#/components/schemas/Operation" } } } }
@@ -291,7 +292,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                reason: { type: string }
+                reason: { type: string, maxLength: 159 }
       responses:
         "403": { $ref: "#/components/responses/Forbidden" }
         "200": { description: ended, content: { application/json: { schema: { $ref: "#/components/schemas/Drill" } } } }
@@ -316,7 +317,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                reason: { type: string, description: "of pause only: stands in the status" }
+                reason: { type: string, maxLength: 159, description: "of pause only: stands in the status" }
                 for_ms: { type: integer, minimum: 1, description: "of pause only: it ends by itself after this time (at most 30 days); left out: with resume. Refused during a pause that would last longer" }
       responses:
         "403": { $ref: "#/components/responses/Forbidden" }
@@ -353,7 +354,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                reason: { type: string }
+                reason: { type: string, maxLength: 159 }
                 fenced:
                   type: boolean
                   description: "approve only: I have made sure myself that the old primary can no longer acknowledge (an OPERATOR certificate; needs reason and confirm)"
@@ -451,7 +452,7 @@ paths:
               additionalProperties: false
               properties:
                 force: { type: array, items: { type: string, enum: [ lease ] }, description: "needs reason and confirm" }
-                reason: { type: string }
+                reason: { type: string, maxLength: 159 }
                 confirm: { type: string, description: "the member's name, typed" }
       responses:
         "403": { $ref: "#/components/responses/Forbidden" }
@@ -542,6 +543,7 @@ paths:
                 properties:
                   events: { type: array, items: { $ref: "#/components/schemas/Event" } }
                   next: { type: integer, description: "give it as `since` to go on from here" }
+            application/x-ndjson: { schema: { $ref: "#/components/schemas/Event" } }
         "400": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
   /v1/incidents:
@@ -567,7 +569,7 @@ paths:
         - { name: format, in: query, schema: { type: string, enum: [ json, signed ] } }
       responses:
         "403": { $ref: "#/components/responses/Forbidden" }
-        "200": { description: ok, content: { application/json: { schema: { $ref: "#/components/schemas/Report" } } } }
+        "200": { description: ok, content: { application/json: { schema: { $ref: "#/components/schemas/Report" } }, text/plain: { schema: { type: string } } } }
         "409": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
         "400": { $ref: "#/components/responses/Error" }
@@ -581,7 +583,14 @@ components:
   responses:
     Done:
       description: applied
-      content: { application/json: { schema: { type: object, properties: { status: { type: string, enum: [ ok ] }, message: { type: string } } } } }
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              status: { type: string, enum: [ ok ] }
+              message: { type: string }
+              warnings: { type: array, items: { type: string }, description: "only after a change of members: what is unwise about who votes where" }
     Forbidden:
       description: the caller's role does not suffice; `fix` says which one does
       content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } }
@@ -641,8 +650,8 @@ components:
               description: "this node's own, which it shows to the other nodes"
               properties:
                 health: { type: string, enum: [ ok, warning, critical ], description: "warning: 30 days before an end or less; critical: it has ended" }
-                summary: { type: string, nullable: true }
-                way_out: { type: string, nullable: true }
+                summary: { type: [ string, "null" ] }
+                way_out: { type: [ string, "null" ] }
                 certificate_end_s: { type: integer, description: "seconds since 1970; 0: no TLS" }
                 authority_end_s: { type: integer }
             disk:
@@ -650,16 +659,16 @@ components:
               description: "of this node's data_dir, as it was seconds ago"
               properties:
                 health: { type: string, enum: [ ok, warning, critical ], description: "warning: less than 256 MiB free; critical: less than 128 MiB, the node would not start again" }
-                summary: { type: string, nullable: true }
-                way_out: { type: string, nullable: true }
+                summary: { type: [ string, "null" ] }
+                way_out: { type: [ string, "null" ] }
                 free_bytes: { type: integer }
             missing:
               type: object
-              description: "programs and secrets that the services file names, that this node would use, and that its own file does not list"
+              description: "programs and secrets that the services file names, that this node would use, and that its own file does not list; also failed checks of steps, a node file that does not fit the cluster, and a doubled node"
               properties:
                 health: { type: string, enum: [ ok, warning ] }
-                summary: { type: string, nullable: true, description: "the first of them" }
-                way_out: { type: string, nullable: true }
+                summary: { type: [ string, "null" ], description: "the first of them" }
+                way_out: { type: [ string, "null" ] }
                 count: { type: integer }
             identities:
               type: array
@@ -668,11 +677,11 @@ components:
                 type: object
                 properties:
                   health: { type: string, enum: [ ok, warning ] }
-                  summary: { type: string, nullable: true }
-                  way_out: { type: string, nullable: true }
+                  summary: { type: [ string, "null" ] }
+                  way_out: { type: [ string, "null" ] }
                   from: { type: string, example: "aws:" }
                   source: { type: string, example: "this instance's role" }
-                  who: { type: string, nullable: true, description: "an ARN, a role's name or the id of a key; null: there are no keys yet" }
+                  who: { type: [ string, "null" ], description: "an ARN, a role's name or the id of a key; null: there are no keys yet" }
                   expires_s: { type: integer, description: "seconds since 1970; 0: never" }
             role: { type: string, enum: [ leader, elected, candidate, follower ], description: "elected: won, and not yet sure of the whole log" }
         cluster:
@@ -757,8 +766,7 @@ components:
             site: { type: string }
             epoch: { type: integer }
         promises:
-          type: object
-          nullable: true
+          type: [ object, "null" ]
           description: what the node that answers does about the service while no leader answers; the cluster's state does not know it
           properties:
             what: { type: string, enum: [ serving, closed, given ], description: "serving: its primary goes on here by other nodes' promises; closed: it has stopped here; given: this node has promised not to take over" }
@@ -787,7 +795,7 @@ components:
                   overdue: { type: boolean }
             score: { type: [ integer, "null" ], description: "of the last check, of 100" }
             threshold: { type: integer, description: "below it no failover starts by itself" }
-            findings: { type: array, items: { type: string }, description: "the first four of the last check" }
+            findings: { type: array, items: { type: string }, description: "the first nine of the last check" }
         health: { type: string, enum: [ ok, warning, critical ], description: "what a person should feel: ok; no failover possible now; down or moving" }
         summary: { type: string, description: "one line: what is, what it waits for" }
         way_out: { type: [ string, "null" ], description: "the command that ends the wait" }
@@ -805,7 +813,7 @@ components:
         ready: { type: boolean, description: "as a target: a standby that can take over, within the lag that the policy allows" }
         obstacle: { type: [string, "null"], description: "why its server could not take over: as the node beside it sees it, by the writes that it may have missed, or because that node is silent" }
         streaming: { type: boolean }
-        lag_ms: { type: [ integer, "null" ], description: "of a standby, as this node last saw both servers: how old is what it lacks; null: not known here" }
+        lag_ms: { type: [ integer, "null" ], description: "of a standby, as this node last saw both servers: how old is what it has not replayed; null: not known here" }
         lag_bytes: { type: [ integer, "null" ], description: "likewise: WAL that it had not received" }
     Operation:
       type: object
@@ -862,7 +870,7 @@ components:
                   needs_person: { type: boolean }
                   last_time_ms: { type: integer, description: "how long it took in the last such operation, if one is kept" }
                   running_ms: { type: integer, description: "of the attempt that is open, if one is" }
-                  output: { type: [ string, "null" ], description: "that attempt's last line, or what it waits for" }
+                  output: { type: [ string, "null" ], description: "that attempt's last line, or what it waits for; absent without one" }
               by_hand: { type: [ string, "null" ], description: "what a person types, or does: in place of a step that fails, or because the step asks him to" }
               position: { type: [ string, "null" ], description: "sever, receive: how much the standby holds; fence: where the old primary's WAL ended" }
     Drill:
@@ -986,7 +994,7 @@ components:
             requests_ms: { type: [ integer, "null" ], description: "verdict to the moment when 9 of 10 requests arrived at the new site" }
             total_ms: { type: [ integer, "null" ], description: "verdict to the end" }
         chain: { type: [ object, "null" ], description: "the operation's link in the cluster's chain (docs/reports.md)" }
-        drill: { type: object, description: "in the report of a drill, in place of `operation`" }
+        drill: { $ref: "#/components/schemas/Drill", description: "in the report of a drill, in place of `operation`" }
         moves: { type: array, items: { type: object }, description: "of a drill: its operations, each with the members that describe one here, and with `allowed_bytes`, the WAL that it may lose" }
         lines: { type: array, items: { $ref: "#/components/schemas/Event" } }
         lines_forgotten: { type: boolean, description: "later events have pushed some of that time out, so `lines` may lack some" }

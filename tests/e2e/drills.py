@@ -5,6 +5,7 @@ import subprocess
 import time
 
 from tests.e2e.rejoins import await_whole
+from tests.e2e.openapi import answers_as_documented
 from tests.e2e.scenario import Stage, scenario
 
 PATIENCE_S = 90
@@ -54,6 +55,7 @@ def report_is_evidence(stage: Stage, report: dict) -> None:
 def a_drill_goes_there_and_back_and_loses_nothing(stage: Stage) -> None:
     begin(stage, "--mode", "switchover", "--for", "3s")
     came_home(stage)
+    answers_as_documented(stage, "site-c")
 
 
 @scenario(restarts=True, rejoins=True)
@@ -116,6 +118,7 @@ def each_item_is_found(stage: Stage) -> None:
     appctl.rmdir()
     aside.rename(appctl)
     check(stage, 100, "was seen to work within a year")
+    answers_as_documented(stage, "site-c")
 
 
 @scenario()

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from lab import postgres
 from lab.network import POSTGRES_PORT
+from tests.e2e.openapi import answers_as_documented
 from tests.e2e.scenario import Stage, scenario
 from tests.e2e.three_databases import THREE
 
@@ -32,6 +33,7 @@ def a_primary_goes_on_without_a_quorum_while_the_other_site_promises(stage: Stag
     service = lab.node("a1").service()
     stage.expect((service["promises"] or {}).get("what") == "serving", f"status at a1: {service['summary']}; {service['way_out']}")
     stage.expect(lab.node("a1").get(PRIMARY)[0] == 200, "a load balancer that asks a1 stays with it")
+    answers_as_documented(stage, "site-a")
     for name in WITNESSES:
         lab.node(name).start()
     lab.node("a1").await_log("event=renewed_by_log")

@@ -10,6 +10,7 @@ from statistics import median
 
 from lab.nameserver import SERVICE_NAME, ZONE
 from tests.e2e.drills import PATIENCE_S, await_phase, begin, configure
+from tests.e2e.openapi import answers_as_documented
 from tests.e2e.scenario import Stage, scenario
 
 DRILL_NAME = f"drill.{ZONE}"
@@ -89,6 +90,7 @@ def an_isolated_drill_touches_nothing_and_leaves_nothing(stage: Stage) -> None:
     nothing_is_left(stage)
     application = Path("/proc", (lab.b.directory / "test-app.pid").read_text(encoding="utf-8").strip(), "cwd")
     stage.expect(not application.exists(), "the drill's application has ended")
+    answers_as_documented(stage, "site-b")
     report = lab.node("site-b").ctl_text("report", str(drill["id"]))
     stage.expect(f"{DRILL_NAME} is {lab.b.address}" in report and bool(re.search(r"left behind\W+nothing", report)), "the report has the drill's name, and nothing left behind")
 

@@ -10,6 +10,7 @@ from lab.files import edit
 from lab.postgres import BIN, USER
 from lab.processes import send
 from tests.e2e.rejoins import await_whole
+from tests.e2e.openapi import answers_as_documented
 from tests.e2e.scenario import Stage, scenario
 
 PATIENCE_S = 60
@@ -114,6 +115,7 @@ def a_promotion_that_waits_for_the_replay_shows_how_much_is_left(stage: Stage) -
     node.ctl_text("switchover", "site-b", "--no-wait")
     node.ctl_text("skip", str(node.service()["operation"]["id"]), "catch_up", "--reason", "in a hurry")
     lab.until(lambda: "waits for site-b to replay " in node.ctl_text("status"), PATIENCE_S, "status naming the backlog")
+    answers_as_documented(stage, "site-b")
     send(signal.SIGCONT, [replayer])
     stage.moved()
     stage.counts(lost=0)

@@ -7,6 +7,7 @@ from itertools import combinations
 
 from lab.nameserver import SERVICE_NAME
 from lab.route53 import Copy, Route53, answer
+from tests.e2e.openapi import answers_as_documented
 from tests.e2e.scenario import Stage, scenario
 from tests.integration.emulators import environment
 
@@ -80,6 +81,7 @@ def traffic_moves_while_the_api_of_route_53_is_away(stage: Stage) -> None:
     found = [column(stage, old, before), column(stage, old, before), column(stage, new, after), column(stage, old, after)]
     stage.expect(found == page(stage), f"{PAGE} tells what happens: {found}")
 
+    answers_as_documented(stage, "site-b")
     for site in ("site-a", "site-c"):
         lab.node(site).kill()
     lab.until(lambda: lab.node("site-b").check("/v1/dns/app/site-b")[1].startswith("not known: "), 60, "a coordinator alone says that it does not know")
