@@ -60,20 +60,15 @@ const char *const promote_flaw_sql =
     " (SELECT 'coordd cannot change ' || name || '; move it from the command line of PostgreSQL to postgresql.conf'"
     "  FROM pg_settings WHERE name IN ('primary_conninfo', 'synchronous_standby_names')"
     "  AND source = 'command line' AND setting <> '' LIMIT 1),"
-    " CASE" WHEN_NO_WRITES_SQL
-    " WHEN current_setting('restore_command') ~ '%f\\.partial|barman-wal-restore.* (-P|--partial)'"
+    " CASE" WHEN_NO_WRITES_SQL " WHEN current_setting('restore_command') "
+    "  ~ '%f\"?(\\.gz|\\.lz4)?\\.partial|barman(-wal-restore| .*get-wal).* (-[a-z]*P|--partial)'"
     "  THEN 'a partial segment can replace newer WAL, and a promotion then loses writes; correct restore_command'"
-    " WHEN current_setting('restore_command') ~ '(^|[ /])(ssh |(scp|rsync) .*\\w:)'"
-    "  AND current_setting('restore_command') !~ '\\|\\| *(exit [0-9]+|false) *$'"
+    " WHEN current_setting('restore_command') ~ '(^|[^[:alnum:]_.-])(ssh |(scp|rsync) .*\\w:)'"
+    "  AND current_setting('restore_command') !~ '\\|\\| *(exit [0-9]{1,2}|false) *$'"
     "  THEN 'PostgreSQL stops when ssh cannot reach the archive (exit code 255); end restore_command with || exit 1'"
     " WHEN has_database_privilege('public', current_database(), 'CONNECT')"
     "  THEN format('any client could lock the catalogs of database %s; keep clients out of it, as setup.sql does',"
     "  current_database()) END," LOCALES_SQL ","
-    " (SELECT 'the old primary could not follow it afterwards; give both servers the same ' || name"
-    "  FROM current_setting('lease_guard.higher_limit', true) name, pg_stat_wal_receiver"
-    "  WHERE name <> '' AND status = 'streaming' AND last_msg_send_time <> last_msg_receipt_time"
-    /* The control file has the primary's limits only once the replay has passed the primary's last start. */
-    "  AND pg_last_xact_replay_timestamp() > (SELECT backend_start FROM pg_stat_get_activity(pid))),"
     " (SELECT format('it cannot confirm writes without its slot; set primary_slot_name = %s (docs/replication.md)', "
     "slot)"
     "  FROM CAST($1 AS text) slot WHERE slot NOT IN ('', current_setting('primary_slot_name'))),"
@@ -85,10 +80,15 @@ const char *const promote_flaw_sql =
     " (SELECT 'its walsummarizer fails, which can stop it in a promotion; see its log, or set summarize_wal = off'"
     "  FROM pg_stat_get_activity(NULL) WHERE current_setting('summarize_wal', true) = 'on'"
     "  AND wait_event = 'WalSummarizerError'),"
-    " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
-    "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1),"
     " (SELECT 'a promotion fails if recovery_end_command is not found, or its ssh fails; end it with || true'"
-    "  WHERE current_setting('recovery_end_command') !~ '^$|\\|\\| *(exit [01]|(/usr)?(/bin/)?(true|false)|:) *$'))"
+    "  WHERE current_setting('recovery_end_command') !~ '^$|\\|\\| *(exit [01]|(/usr)?(/bin/)?(true|false)|:) *$'),"
+    " (SELECT 'the old primary could not follow it afterwards; give both servers the same ' || name"
+    "  FROM current_setting('lease_guard.higher_limit', true) name, pg_stat_wal_receiver"
+    "  WHERE name <> '' AND status = 'streaming' AND last_msg_send_time <> last_msg_receipt_time"
+    /* The control file has the primary's limits only once the replay has passed the primary's last start. */
+    "  AND pg_last_xact_replay_timestamp() > (SELECT backend_start FROM pg_stat_get_activity(pid))),"
+    " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
+    "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1))"
     " WHERE pg_is_in_recovery()";
 
 /* The answer to LOOK: what must be set before the promotion? */

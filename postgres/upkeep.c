@@ -40,7 +40,7 @@ const char *const upkeep_remark_sql =
     " WHEN current_setting('restore_command') <> '' AND current_setting('archive_command')"
     "  !~ '^$|^.disabled.$|^ *test +! +-[ef] +lease_guard.held *[|]{2} *exit [1-9]'"
     " THEN 'an old copy of this server could spoil the WAL of its standbys."
-    " Begin archive_command with test ! -e lease_guard.held || exit 1;'"
+    " At every server, also the primary, begin archive_command with test ! -e lease_guard.held || exit 1;'"
     " WHEN current_setting('timescaledb.bgw_scheduler_restart_time', true) = '-1'"
     " THEN 'one refused commit would end the jobs of TimescaleDB for good."
     " Set timescaledb.bgw_scheduler_restart_time = 10s, and restart PostgreSQL'"

@@ -391,12 +391,20 @@ static void expect_flaw(const char *setting, const char *command, const char *fl
 TEST(a_command_of_recovery_that_would_spoil_a_promotion_is_found)
 {
     expect_flaw("restore_command", "false barman-wal-restore --partial %f %p", "loses writes");
+    expect_flaw("restore_command", "false barman-wal-restore -zP %f %p", "loses writes");
+    expect_flaw("restore_command", "false barman get-wal -P pg %f", "loses writes");
+    expect_flaw("restore_command", "false cp \"/mnt/%f\".partial %p", "loses writes");
+    expect_flaw("restore_command", "false barman-wal-restore -p 4 a-Pg %f %p", "");
     expect_flaw("restore_command", "false scp a:wal/%f %p", "|| exit 1");
+    expect_flaw("restore_command", "false sh -c \"ssh a cat %f\"", "|| exit 1");
+    expect_flaw("restore_command", "false scp a:wal/%f %p || exit 255", "|| exit 1");
     expect_flaw("restore_command", "false scp a:wal/%f %p || exit 1", "");
     expect_flaw("restore_command", "false rsync --partial /mnt/.ssh/%f %p", "");
     expect_flaw("restore_command", "false cp /mnt/%f %p || false ssh a cat %f", "|| exit 1");
     expect_flaw("restore_command", "", "");
+    expect_flaw("max_standby_archive_delay", "-1", "wait for a reader"); /* people keep that, so it hides nothing */
     expect_flaw("recovery_end_command", "ssh old touch moved", "end it with || true");
+    expect_flaw("max_standby_archive_delay", "30s", "end it with || true");
     expect_flaw("recovery_end_command", "ssh old touch moved || true", "");
     expect_flaw("recovery_end_command", "ssh old touch moved || :", "");
     expect_flaw("recovery_end_command", "", "");
