@@ -64,7 +64,7 @@ const char *const promote_flaw_sql =
     "  ~ '%f\"?(\\.gz|\\.lz4)?\\.partial|barman(-wal-restore| .*get-wal).* (-[a-z]*P|--partial)'"
     "  THEN 'a partial segment can replace newer WAL, and a promotion then loses writes; correct restore_command'"
     " WHEN current_setting('restore_command') ~ '(^|[^[:alnum:]_.-])(ssh |(scp|rsync) .*\\w:)'"
-    "  AND current_setting('restore_command') !~ '\\|\\| *(exit [0-9]{1,2}|false) *$'"
+    "  AND current_setting('restore_command') !~ '\\|\\| *(exit (1?[01]?[0-9]|[2-9][0-9]|12[0-5])|false) *$'"
     "  THEN 'PostgreSQL stops when ssh cannot reach the archive (exit code 255); end restore_command with || exit 1'"
     " WHEN has_database_privilege('public', current_database(), 'CONNECT')"
     "  THEN format('any client could lock the catalogs of database %s; keep clients out of it, as setup.sql does',"

@@ -398,6 +398,8 @@ TEST(a_command_of_recovery_that_would_spoil_a_promotion_is_found)
     expect_flaw("restore_command", "false scp a:wal/%f %p", "|| exit 1");
     expect_flaw("restore_command", "false sh -c \"ssh a cat %f\"", "|| exit 1");
     expect_flaw("restore_command", "false scp a:wal/%f %p || exit 255", "|| exit 1");
+    expect_flaw("restore_command", "false scp a:wal/%f %p || exit 126", "|| exit 1");
+    expect_flaw("restore_command", "false scp a:wal/%f %p || exit 125", "");
     expect_flaw("restore_command", "false scp a:wal/%f %p || exit 1", "");
     expect_flaw("restore_command", "false rsync --partial /mnt/.ssh/%f %p", "");
     expect_flaw("restore_command", "false cp /mnt/%f %p || false ssh a cat %f", "|| exit 1");
