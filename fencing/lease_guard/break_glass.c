@@ -6,6 +6,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "access/xlog.h"
 #include "miscadmin.h"
 
 /* Two lines: the data directory, the host's name. False and *unsure: a path could not be looked up, so the file may be right. */
@@ -45,6 +46,18 @@ static void set_aside(void)
         ereport(WARNING, (errmsg("lease_guard: that file is now \"%s.ignored\"", BREAK_GLASS_FILE)));
 }
 
+/* Pods and cloned machines have the same host name and path at every site. pg_basebackup and pg_rewind leave the label, and the first start removes it. */
+static bool came_with_a_backup(void)
+{
+    if (access(BACKUP_LABEL_FILE, F_OK) != 0)
+        return false;
+    ereport(WARNING, (errmsg("lease_guard: \"%s\" is ignored: it may have come with this backup", BREAK_GLASS_FILE),
+                      errhint("If you want the glass broken here, write the file again once the server has started, "
+                              "and restart it.")));
+    set_aside();
+    return true;
+}
+
 bool break_glass_read(void)
 {
     char text[PATH_MAX + 128];
@@ -75,6 +88,8 @@ bool break_glass_read(void)
             set_aside();
         return false;
     }
+    if (came_with_a_backup())
+        return false;
     ereport(
         WARNING,
         (errmsg("lease_guard: GLASS BROKEN: this server commits without a lease until it is restarted without \"%s\"",

@@ -215,6 +215,20 @@ class SetupTest(unittest.TestCase):
         self.assertEqual([name for name in os.listdir(standby.data) if BREAK_GLASS in name], [BREAK_GLASS + ".ignored"])
         self.assertEqual(standby.status()["state"], "closed")
 
+    def test_nor_does_a_copy_with_the_same_path_and_host_name(self):
+        server = self.server()
+        server.must_open()
+        copy = self.server(copy_of=server, start=False)
+        os.unlink(os.path.join(copy.data, "standby.signal"))
+        glass = self.put_glass(copy, f"{copy.data}\n{os.uname().nodename}\n")
+        copy.start()
+        self.assertEqual((copy.status()["state"], os.path.exists(glass)), ("closed", False))
+        self.assertIn("it may have come with this backup", copy.log())
+        copy.stop()
+        self.put_glass(copy, f"{copy.data}\n{os.uname().nodename}\n")
+        copy.start()
+        self.assertEqual(copy.status()["state"], "bypass")
+
     def test_glass_by_way_of_a_link_is_ignored(self):
         server = self.server(start=False)
         path = self.put_glass(server, f"{server.data}\n{os.uname().nodename}\n")
