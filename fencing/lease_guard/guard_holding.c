@@ -133,13 +133,20 @@ static bool await_first_lease(void)
     return true;
 }
 
+/* The question is asked only at the login, and whoever follows a clone in recovery would stay through its promotion. */
+static bool needs_lease_to_be_followed(void)
+{
+    struct guard_status status = guard_status_read();
+
+    return !RecoveryInProgress() || status.held_lsn != 0 || status.clone;
+}
+
 /* A standby streams from the beginning of a segment, so it overwrites WAL that it already has with whatever this server holds there. */
 static void on_authenticated(Port *port, int status)
 {
     if (next_authentication)
         next_authentication(port, status);
-    if (status == STATUS_OK && am_walsender && (!RecoveryInProgress() || guard_status_read().held_lsn != 0) &&
-        !await_first_lease())
+    if (status == STATUS_OK && am_walsender && needs_lease_to_be_followed() && !await_first_lease())
         ereport(FATAL, (errcode(ERRCODE_CANNOT_CONNECT_NOW),
                         errmsg("lease_guard: this server has had no lease since it started, so nobody may follow it"),
                         errhint("It may be an older copy, which would ruin its standbys. coordd gives it a lease, or "

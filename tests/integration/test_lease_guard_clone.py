@@ -121,6 +121,8 @@ class CloneTest(unittest.TestCase):
     def test_nobody_may_follow_it(self):
         clone = self.clone(start=False)
         self.start_for_drill(clone)
+        with self.assertRaisesRegex(psycopg2.Error, "nobody may follow it"):  # a follower would stay through the promotion
+            psycopg2.connect(clone.dsn(), replication="true")
         clone.sql("SELECT pg_promote()")
         clone.sql("INSERT INTO words VALUES ('drill')")
         with self.assertRaisesRegex(AssertionError, "nobody may follow it"):
