@@ -93,13 +93,6 @@ struct guard_partner_status guard_partner_look(int64 now_us)
     return (struct guard_partner_status){ p->order, p->required, lsn };
 }
 
-void guard_partner_renewed(int64 t0_us)
-{
-    LWLockAcquire(guard->lock, LW_EXCLUSIVE);
-    partner_rules_renewed(&guard->partner, t0_us);
-    LWLockRelease(guard->lock);
-}
-
 bool guard_partner_missing(void)
 {
     bool missing;

@@ -21,8 +21,6 @@ struct guard_partner_status {
 extern enum guard_verdict guard_partner_order(uint64 instance, uint64 order, const char *slot, bool required);
 /* Called with each status, whose sample is `now_us`: finds the process that streams from the slot. */
 extern struct guard_partner_status guard_partner_look(int64 now_us);
-/* A lease was taken that counts from `t0_us`. */
-extern void guard_partner_renewed(int64 t0_us);
 
 /* For backends. One read while the service is asynchronous. */
 extern bool guard_partner_required(void);

@@ -101,7 +101,6 @@ static void answer_open(struct fields *f, char *answer)
         print_verdict(answer, verdict);
         return;
     }
-    guard_partner_renewed((int64)t0_us);
     snprintf(answer, GUARD_ANSWER_BYTES_MAX, "ok deadline_us=" INT64_FORMAT "\n", deadline_us);
 }
 

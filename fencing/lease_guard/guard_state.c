@@ -79,6 +79,7 @@ enum guard_verdict guard_open(uint64 instance, uint64 epoch, int64 t0_us, uint32
     verdict = guard_rules_open(&guard->rules, instance, epoch, t0_us, hold_ms, guard_clock_late_us());
     if (verdict == GUARD_OK) {
         guard_publish();
+        partner_rules_renewed(&guard->partner, t0_us);
         *deadline_us = guard->rules.deadline_us;
     }
     LWLockRelease(guard->lock);

@@ -37,7 +37,7 @@ if(COORD_FUZZ)
   coord_fuzz(guard_answer LINKS coord_fencing)
   coord_fuzz(guard_protocol SOURCES ${fuzz_dir}/fuzz_guard_protocol_client.c ${CMAKE_SOURCE_DIR}/fencing/guard_answer.c
              ${CMAKE_SOURCE_DIR}/fencing/lease_guard/guard_protocol.c ${CMAKE_SOURCE_DIR}/fencing/lease_guard/guard_state.c
-             ${CMAKE_SOURCE_DIR}/fencing/lease_guard/guard_rules.c LINKS coord_base)
+             ${CMAKE_SOURCE_DIR}/fencing/lease_guard/guard_rules.c ${CMAKE_SOURCE_DIR}/fencing/lease_guard/partner_rules.c LINKS coord_base)
   target_include_directories(fuzz_guard_protocol SYSTEM PRIVATE ${COORD_PG_INCLUDE_DIR})
   target_compile_options(fuzz_guard_protocol PRIVATE "SHELL:-iquote ${CMAKE_SOURCE_DIR}/fencing/lease_guard" -fno-strict-aliasing -fwrapv)
   coord_fuzz(postmaster_pid LINKS coord_base)

@@ -79,11 +79,6 @@ struct guard_partner_status guard_partner_look(int64 sample_us)
     return (struct guard_partner_status){ guard->partner.order, true, PG_UINT64_MAX };
 }
 
-void guard_partner_renewed(int64 t0_us)
-{
-    (void)t0_us;
-}
-
 /* What the two files use of PostgreSQL. */
 bool IsUnderPostmaster;
 volatile sig_atomic_t postmaster_possibly_dead;

@@ -19,6 +19,7 @@ class PartnerTest(unittest.TestCase):
     def setUpClass(cls):
         cls.primary = Server()
         cls.primary.must_open()
+        cls.primary.create_functions()
         cls.primary.sql("CREATE TABLE t (i int); CREATE ROLE app LOGIN; GRANT ALL ON t TO app")
         cls.primary.sql("SELECT pg_create_physical_replication_slot('site_b', true)")
         cls.standby = Server({"primary_slot_name": "site_b", "wal_retrieve_retry_interval": "50ms"}, copy_of=cls.primary)
@@ -125,6 +126,14 @@ class PartnerTest(unittest.TestCase):
         self.unanswered(first)
         self.renew()
         self.assertEqual(second.read_until_ready(), "CZ")
+
+    def test_a_renewal_by_sql_counts_as_well(self):
+        self.standby.restart()
+        waiting = self.committed()
+        wait_until(lambda: self.standby.sql("SELECT count(*) FROM t") == [(self.rows(),)], "the standby has it")
+        status = self.primary.status()  # sees the new connection
+        self.primary.sql("SELECT lease_guard.open(%s, 1, %s, 3600000)", status["instance"], int(status["now_us"]))
+        self.assertEqual(waiting.read_until_ready(), "CZ")
 
     def false_partner(self):
         """Takes the partner's slot, and reads nothing."""

@@ -166,7 +166,7 @@ class LeaseTest(unittest.TestCase):
     def test_sql_functions_decide_the_same(self):
         self.open(1)
         before = self.server.sql("SELECT oid, proacl FROM pg_proc ORDER BY oid")
-        self.create_functions()
+        self.server.create_functions()
         self.assertEqual(self.server.sql("SELECT oid, proacl FROM pg_proc WHERE pronamespace <> 'lease_guard'::regnamespace ORDER BY oid"),
                          before)  # there is a now() in pg_catalog too, and it is not ours
         connection = self.server.connect()
@@ -202,14 +202,6 @@ class LeaseTest(unittest.TestCase):
                 with self.assertRaises(psycopg2.errors.InsufficientPrivilege):
                     execute(connection, f"SELECT * FROM lease_guard.{call}")
             connection.close()
-
-    def create_functions(self):
-        """What CREATE EXTENSION does, with the library's absolute path."""
-        script = os.path.join(os.path.dirname(__file__), "../../fencing/lease_guard/lease_guard--1.0.sql")
-        with open(script, encoding="utf-8") as f:
-            text = "".join(line for line in f if not line.startswith("\\"))
-        library = self.server.library.removesuffix(".so")
-        self.server.sql("CREATE SCHEMA lease_guard; " + text.replace("MODULE_PATHNAME", library))
 
 
 class ClientsTest(unittest.TestCase):

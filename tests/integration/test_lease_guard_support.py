@@ -233,6 +233,14 @@ class Server:
         finally:
             connection.close()
 
+    def create_functions(self):
+        """What CREATE EXTENSION does, with the library's absolute path."""
+        script = os.path.join(os.path.dirname(__file__), "../../fencing/lease_guard/lease_guard--1.0.sql")
+        with open(script, encoding="utf-8") as f:
+            text = "".join(line for line in f if not line.startswith("\\"))
+        library = self.library.removesuffix(".so")
+        self.sql("CREATE SCHEMA lease_guard; " + text.replace("MODULE_PATHNAME", library))
+
     def guard(self):
         end = time.monotonic() + PATIENCE_S
         while True:

@@ -54,7 +54,7 @@ inline renews(i) {
     tx[i].accepted = 1; known_life = tx[i].of_life; in_sync = in_sync || (OBEYS(i) && tx[i].confirmed)
 }
 
-/* guard_open, guard_partner_renewed */
+/* guard_open, partner_rules_renewed */
 inline opens(i) {
     tx[i].accepted && tx[i].of_life == life -> printf("the guard is opened\n");
     open = 1; counts = counts || tx[i].saw; FREE(i)
