@@ -27,8 +27,9 @@
 #define REPEAT_PAUSE_US 3000000
 #define LOOK_MS 100u
 #define ANSWER_MAX_BYTES 65536
-#define AUTOMATIC 1    /* the only ttl that a proxied record may have */
-#define RECORDS_MAX 50 /* at one name: Cloudflare would send more in pages */
+#define AUTOMATIC 1          /* the only ttl that a proxied record may have */
+#define EVERY_ZONES_TTL_S 60 /* only Enterprise zones take less */
+#define RECORDS_MAX 50       /* at one name: Cloudflare would send more in pages */
 #define ID_MAX_BYTES 40
 #define TOKEN_MAX_BYTES 300
 #define NO_ID "00000000000000000000000000000000"
@@ -233,8 +234,10 @@ static void put_records(const struct cloudflare_step *c, struct json_t *batch)
     bool proxied = c->proxied || (c->kept[0] == '\0' && c->keys->proxied);
     struct json_t *posts = json_make_array(), *patches = json_make_array();
     struct json_t *address = new_record(c->name, c->type, proxied ? AUTOMATIC : c->keys->ttl_s);
-    struct json_t *mark = new_record(c->mark_name, "TXT", c->keys->ttl_s);
-    struct json_t *always = new_record(c->mark_name, "TXT", c->keys->ttl_s);
+    /* A proxied name does not show the step's TTL, so one that the zone refuses would first be tried by a failover. */
+    uint32_t mark_ttl_s = proxied && c->keys->ttl_s < EVERY_ZONES_TTL_S ? EVERY_ZONES_TTL_S : c->keys->ttl_s;
+    struct json_t *mark = new_record(c->mark_name, "TXT", mark_ttl_s);
+    struct json_t *always = new_record(c->mark_name, "TXT", mark_ttl_s);
     char text[SENTINEL_TEXT_MAX];
 
     json_put_text(address, "content", c->address);

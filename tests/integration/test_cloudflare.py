@@ -144,6 +144,11 @@ class Cloudflare(unittest.TestCase):
         self.assert_published("site-b", 2)
         self.assertEqual([one["proxied"] for one in self.zone.records.values() if one["name"] == NAME], [True])
 
+    def test_a_proxied_name_moves_with_a_ttl_that_the_zone_would_refuse(self) -> None:
+        self.make(content="198.51.100.7", proxied=True, ttl=1)
+        self.assertTrue(self.point_at("site-b", 2, ttl=30)[0])
+        self.assert_published("site-b", 2)
+
     def test_the_check_finds_a_record_that_cloudflare_manages(self) -> None:
         self.zone.records[self.make(type="AAAA", content="100::")]["meta"] = {"read_only": True}
         with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
