@@ -279,6 +279,9 @@ static bool query_lost(struct pg *pg)
 /* The answer is complete. */
 static bool query_ended(struct pg *pg)
 {
+    /* We never listen, but libpq keeps whatever notifications a server sends, for as long as the connection lasts. */
+    for (PGnotify *unwanted; (unwanted = PQnotifies(pg->conn)) != NULL;)
+        PQfreemem(unwanted);
     pg->err = pg->collect.err;
     if (PQstatus(pg->conn) != CONNECTION_BAD)
         return true;

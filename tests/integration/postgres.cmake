@@ -29,4 +29,5 @@ coord_test(test_pg integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integration/tes
 if(TARGET test_probe_lines)
   target_link_options(test_probe_lines PRIVATE -Wl,--wrap=PQconnectPoll)
   target_link_options(test_pg_tls PRIVATE -Wl,--wrap=PQconnectPoll)
+  target_link_options(test_pg PRIVATE -Wl,--wrap=PQconsumeInput)
 endif()

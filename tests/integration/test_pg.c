@@ -215,6 +215,28 @@ TEST(a_huge_message_is_not_read_to_its_end_and_many_small_ones_are)
     destroy_pg(pg);
 }
 
+int __real_PQconsumeInput(PGconn *conn);
+int __wrap_PQconsumeInput(PGconn *conn);
+
+static PGconn *last_read;
+
+int __wrap_PQconsumeInput(PGconn *conn)
+{
+    last_read = conn;
+    return __real_PQconsumeInput(conn);
+}
+
+TEST(notifications_do_not_pile_up)
+{
+    struct pg *pg = pg_create(&loop);
+
+    (void)connect_to(pg, server.socket_conninfo, PATIENCE_MS, STATUS_OK);
+    (void)query(pg, "LISTEN news", NULL, 0, STATUS_OK);
+    (void)query(pg, "DO $$ BEGIN NOTIFY news, 'one'; NOTIFY news, 'two'; END $$", NULL, 0, STATUS_OK);
+    assert_null(PQnotifies(last_read));
+    destroy_pg(pg);
+}
+
 TEST(a_copy_after_an_error_ends_the_answer)
 {
     static struct pg_collect collect;
