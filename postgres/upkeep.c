@@ -36,11 +36,11 @@ const char *const upkeep_remark_sql =
     /* Before its first lease, the command is meant to fail. */
     " WHEN " UPKEEP_ARCHIVE_FAILS_SQL
     " AND coalesce(current_setting('lease_guard.held', true), '') = '' THEN '" UPKEEP_ARCHIVE_FAILS "'"
-    /* Its own restore_command stands for those of the other servers (record 84). */
-    " WHEN current_setting('restore_command') <> '' AND current_setting('archive_command')"
+    /* Also without a restore_command: another server may have one, and so has every restore (record 84). */
+    " WHEN current_setting('archive_command')"
     "  !~ '^$|^.disabled.$|^ *test +! +-[ef] +lease_guard.held *[|]{2} *exit [1-9]'"
-    " THEN 'an old copy of this server could spoil the WAL of its standbys."
-    " At every server, also the primary, begin archive_command with test ! -e lease_guard.held || exit 1;'"
+    " THEN 'an old copy of this server could spoil the WAL in the archive, and so at the standbys."
+    " Begin its archive_command with test ! -e lease_guard.held || exit 1;'"
     " WHEN current_setting('timescaledb.bgw_scheduler_restart_time', true) = '-1'"
     " THEN 'one refused commit would end the jobs of TimescaleDB for good."
     " Set timescaledb.bgw_scheduler_restart_time = 10s, and restart PostgreSQL'"

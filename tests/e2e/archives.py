@@ -41,7 +41,7 @@ def a_refused_copy_does_not_reach_the_standby_through_the_archive(stage: Stage) 
 @scenario(timing=QUIET)
 def status_warns_of_a_primary_whose_archive_command_fails_or_tests_too_late(stage: Stage) -> None:
     lab, primary = stage.lab, stage.lab.server("site-a")
-    for setting in ("archive_mode = on", "archive_command = 'true; test ! -e lease_guard.held || exit 1;'", "restore_command = 'false'"):
+    for setting in ("archive_mode = on", "archive_command = 'true; test ! -e lease_guard.held || exit 1;'"):
         primary.execute(f"ALTER SYSTEM SET {setting}")
     primary.stop()
     primary.start()
@@ -78,7 +78,7 @@ def status_warns_of_wal_that_a_move_has_kept_from_the_archive_and_of_no_other(st
     lab, c, old = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-a")
     saved, away = old.data_dir.with_suffix(".lost") / "unarchived", lab.make_directory("archive") / "away"
     for server in (lab.server("site-b"), old):
-        for setting in ("archive_mode = on", f"archive_command = 'test ! -e {away}'"):
+        for setting in ("archive_mode = on", f"archive_command = 'test ! -e lease_guard.held || exit 1; test ! -e {away}'"):
             server.execute(f"ALTER SYSTEM SET {setting}")
         server.stop()
         server.start()

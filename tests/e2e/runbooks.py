@@ -137,7 +137,7 @@ def a_customers_early_steps_and_runbooks_do_what_the_example_says(stage: Stage) 
         pgbackrest = ["pgbackrest", f"--config={plan.place}/pgbackrest.conf", "--stanza=app"]
         (plan.place / "pgbackrest.conf").write_text(PGBACKREST.format(place=plan.place, server=server, port=postgres.PORT), encoding="utf-8")
         server.execute("ALTER SYSTEM SET archive_mode = on")
-        server.execute(f"ALTER SYSTEM SET archive_command = '{' '.join(pgbackrest)} archive-push %p'")
+        server.execute(f"ALTER SYSTEM SET archive_command = 'test ! -e lease_guard.held || exit 1; {' '.join(pgbackrest)} archive-push %p'")
         server.stop()
         server.start()
         stage.lab.server("site-a").await_streaming(server)

@@ -187,7 +187,7 @@ def a_primary_whose_archive_hangs_is_brought_back_when_a_switchover_is_undone(st
     """The old primary has written everything, but would wait for its archive before it could start again."""
     lab, server = stage.lab, stage.lab.server("site-a")
     server.execute("ALTER SYSTEM SET archive_mode = on", "postgres")
-    server.execute("ALTER SYSTEM SET archive_command = 'sleep 600'", "postgres")
+    server.execute("ALTER SYSTEM SET archive_command = 'test ! -e lease_guard.held || exit 1; sleep 600'", "postgres")
     lab.a.kill_postgres()
     lab.until(lambda: lab.try_write("site-a"), PATIENCE_S, "a write at the server that was started again")
     server.execute("SELECT pg_switch_wal()", "postgres")
