@@ -39,14 +39,33 @@ static void ask(const char *link, struct data_dir_volumes *out)
         text_set(out->empty, sizeof out->empty, "%s", target);
 }
 
+/* The names are those of postgres/rejoin.sh. */
+static void find_saved(const char *directory, struct data_dir_volumes *out)
+{
+    char path[PATH_MAX];
+    const struct dirent *saved;
+    DIR *lost;
+
+    text_set(path, sizeof path, "%s.lost", directory);
+    lost = opendir(path);
+    if (lost == NULL)
+        return;
+    out->unarchived = faccessat(dirfd(lost), "unarchived", F_OK, 0) == 0;
+    while (out->unread[0] == '\0' && (saved = readdir(lost)) != NULL) {
+        text_set(path, sizeof path, "%s/unread", saved->d_name);
+        if (strncmp(saved->d_name, "timeline-", 9) == 0 && faccessat(dirfd(lost), path, F_OK, 0) == 0)
+            text_set(out->unread, sizeof out->unread, "%s", saved->d_name);
+    }
+    (void)closedir(lost);
+}
+
 enum status data_dir_volumes(const char *directory, struct data_dir_volumes *out, struct error *err)
 {
     char path[PATH_MAX];
     const struct dirent *link;
     DIR *links;
 
-    text_set(path, sizeof path, "%s.lost/unarchived", directory); /* as in postgres/rejoin.sh */
-    out->unarchived = access(path, F_OK) == 0;
+    find_saved(directory, out);
     text_set(path, sizeof path, "%s.rejoining", directory);
     out->rejoining = access(path, F_OK) == 0;
     text_set(path, sizeof path, "%s/pg_tblspc", directory);

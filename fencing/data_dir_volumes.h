@@ -12,6 +12,7 @@ struct data_dir_volumes {
     /* The directory of a tablespace that lacks PostgreSQL's folder, as a mount point does; "": none. A replay would silently make its tables again,
      * with zeros for the pages that it does not touch. */
     char empty[200];
+    char unread[80]; /* a folder in DIRECTORY.lost, with lost writes that no person has seen yet; "": none */
     bool unarchived; /* beside the directory lies WAL that a rejoin has saved, since the archive lacked it */
     bool rejoining;  /* beside it lies the folder of a rejoin that has not ended */
 };

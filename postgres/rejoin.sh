@@ -1076,6 +1076,9 @@ said=$([ -z "$save" ] || head -1 "$save/ledger")
 [[ $said != '0 transactions '* ]] || { rm -rf "$save"; said=${said%%: see *}; }
 ! mountpoint -q --nofollow "$written/pg_wal" || fail "it streams, but a volume is still mounted at $written/pg_wal: unmount it there"
 [ -z "$kept" ] || { mkdir -p "$lost"; mv -T --backup=numbered "$begun" "$kept"; said+="${said:+; }this primary lacks older writes, too: their WAL is in $kept, with all else that is left of the old directory"; }
+# status warns while a file `unread` exists. The canary's row is lost in most failovers, and nobody misses it.
+[ ! -f "$save/ledger" ] || awk 'NR > 1 && !/ coord\.canary: / { exit 1 }' "$save/ledger" || touch "$save/unread"
+[ -z "$kept" ] || touch "$kept/unread"
 rm -rf "$begun"
 rmdir "$lost" 2>/dev/null || true
 [ ! -d "$lost/unarchived" ] || said+="${said:+; }WAL that it had not archived is in $lost/unarchived: archive it, or take a new base backup"

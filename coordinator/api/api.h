@@ -92,6 +92,8 @@ struct api_promises {
     char trouble[API_TROUBLE_MAX_BYTES];
     /* Like `trouble`, but no failover depends on it, so it is told after all else. */
     char remark[API_TROUBLE_MAX_BYTES];
+    /* Where a rejoin has saved rows that nobody has seen yet. That may stand for days, so it hides no service's remark. */
+    char lost_writes[API_TROUBLE_MAX_BYTES];
     const struct names_view *names;     /* what DNS answers for the service; borrowed; NULL: not known */
     const struct api_trouble *troubles; /* as in struct api_node */
     struct links links;                 /* likewise */

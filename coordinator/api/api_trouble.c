@@ -254,7 +254,7 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
     struct lacks found = { .s = api_state(api) };
     struct api_node node = api_self(api);
     struct api_judgement judgement, host = judge_host(&node, (struct api_judgement){ .health = API_OK });
-    struct api_trouble remark = { .text = "" };
+    struct api_trouble remark = { .text = "" }, lost_writes = { .text = "" };
     /* Its open connections go on, but one that is reset in the disaster would be lost for good. */
     bool cannot_reconnect = node.distrusted != NULL || api_judge_certificates(&node).health == API_CRITICAL;
 
@@ -273,6 +273,7 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
                            lag_matters(found.s, &found.s->services[i], &node) || now.trouble[0] != '\0';
         take(out, now.trouble);
         take(&remark, now.remark);
+        take(&lost_writes, now.lost_writes);
         if (api_judge_standby_names(&now, &judgement)) {
             out->services[i] = true;
             take(out, judgement.summary);
@@ -283,6 +284,7 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
     if (host.health != API_OK)
         take(out, host.summary);
     take(out, remark.text);
+    take(out, lost_writes.text);
 }
 
 /* A node that is heard, and whose probes of the server at `site` fail. NULL: there is none, or the verdict has only just changed. */

@@ -127,7 +127,11 @@ static void say_lost(struct ctl_page *page, const struct json_t *record)
     else if (bytes == 0 && is_kind(record, "switchover"))
         ctl_page_text(page, "Data lost: none. %s had received all that %s wrote.", to, from);
     else if (bytes == 0)
-        ctl_page_text(page, "Data lost: none seen. %s had all that %s was seen to have written.", to, from);
+        ctl_page_text(page,
+                      "Data lost: none seen. %s had all that %s was seen to have written. Unless replication was "
+                      "synchronous, its last writes may be missing all the same: a rejoin by coord saves them "
+                      "(docs/rejoin.md).",
+                      to, from);
     else
         ctl_page_text(
             page,

@@ -242,6 +242,12 @@ static void describe_lease(void *ctx, service_id service, struct api_promises *o
         describe_trouble(d, service, out->trouble, sizeof out->trouble);
         describe_remark(d, service, out->remark, sizeof out->remark);
     }
+    if (guard != NULL && guard->volumes_found.unread[0] != '\0')
+        text_set(out->lost_writes, sizeof out->lost_writes,
+                 "%s had writes of %s that the primary lacks. See %s.lost/%s there (docs/rejoin.md), then delete the "
+                 "file `unread` in it",
+                 d->config->site, d->node.state->services[service].config.name, guard->local->data_dir,
+                 guard->volumes_found.unread);
     if (guard != NULL && d->node.services[service].held_epoch != 0) {
         text_set(out->refused, sizeof out->refused, "%s", guard->refused);
         out->standby_names = !guard->login_own && partner_wanted(&d->node.state->services[service])

@@ -3,12 +3,14 @@ from __future__ import annotations
 
 import re
 import shutil
+import signal
 import time
 from pathlib import Path
 from typing import Callable
 
 from lab.files import edit
 from lab.postgres import BIN, USER
+from lab.processes import send
 from tests.e2e.scenario import Stage, scenario
 
 
@@ -40,6 +42,23 @@ def a_site_that_comes_back_follows_by_itself(stage: Stage) -> None:
     await_whole(stage)
     stage.counts(lost=0)
     go_home(stage)
+
+
+@scenario(restarts=True, rejoins=True)
+def status_tells_of_the_rows_that_a_rejoin_has_saved_until_a_person_has_seen_them(stage: Stage) -> None:
+    lab, old = stage.lab, stage.lab.server("site-a")
+    send(signal.SIGSTOP, [pid for pid, in old.execute("SELECT pid FROM pg_stat_replication")])
+    old.execute("INSERT INTO health VALUES ('lost', now())")
+    lab.a.kill()
+    stage.moved()
+    lab.node("site-a").start()
+    await_whole(stage)
+    unread, = old.data_dir.with_suffix(".lost").glob("*/unread")
+    stage.expect("public.health" in unread.with_name("ledger").read_text(encoding="utf-8"), "the ledger names the table")
+    lab.until(lambda: str(unread.parent) in str(lab.node("site-c").status()), 60, "the warning, also at the witness")
+    stage.expect(lab.node("site-a").service()["health"] == "warning", "at its own node it is the service's warning")
+    unread.unlink()
+    lab.until(lambda: str(unread.parent) not in str(lab.node("site-c").status()), 60, "its end")
 
 
 @scenario(restarts=True, rejoins=True)

@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from test_lease_guard_support import BIN, SEGMENT_BYTES, Server, run, run_as_account, unreadable_directory, wait_until
 
 REJOIN = os.environ["COORD_REJOIN"]
+LOST_ORDERS = ("INSERT INTO orders VALUES (2001, 'lost, and with a comma'), (2002, 'lost')", "UPDATE orders SET word = 'changed' WHERE id = 7")
 
 
 class Pair(unittest.TestCase):
@@ -35,13 +36,13 @@ class Pair(unittest.TestCase):
         end = self.old.sql("SELECT pg_current_wal_lsn()")[0][0]
         wait_until(lambda: self.new.sql("SELECT pg_last_wal_replay_lsn() >= %s", end)[0][0], "the standby has everything")
 
-    def part(self, *, lost=True, also=lambda: None):
+    def part(self, *, lost=True, orders=True, also=lambda: None):
         """The standby is promoted, and has not received what the old primary wrote last."""
         self.await_replay()
         if lost:
             self.new.stop("immediate")
-            self.old.sql("INSERT INTO orders VALUES (2001, 'lost, and with a comma'), (2002, 'lost')")
-            self.old.sql("UPDATE orders SET word = 'changed' WHERE id = 7")
+            for statement in LOST_ORDERS if orders else ():
+                self.old.sql(statement)
             also()
             connection = self.old.connect()
             connection.autocommit = False

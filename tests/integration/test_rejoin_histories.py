@@ -96,6 +96,7 @@ class HistoriesTest(Pair):
         self.new = third
         self.assertRegex(self.rejoin().stdout, "copied; it streams on timeline 3; .*this primary lacks older writes, too")
         self.assertTrue(glob.glob(f"{self.old.data}.lost/timeline-*.directory/data/pg_wal/00000001*"))
+        self.assertTrue(glob.glob(f"{self.old.data}.lost/timeline-*.directory/unread"))
         self.assert_saved()
 
     def test_a_server_that_was_started_just_before_it_got_its_standby_signal(self):

@@ -32,6 +32,14 @@ class SavedTest(Pair):
         self.assertIn("its end", self.saved("postgres.public.*CSV*.csv"))
         self.assertIn("1,in a part", self.saved("our db.*part*.csv"))
 
+    def test_the_canary_alone_asks_for_no_reader(self):
+        self.old.sql("CREATE SCHEMA coord; CREATE TABLE coord.canary (n int)")
+        self.part(orders=False, also=lambda: self.old.sql("INSERT INTO coord.canary VALUES (1)"))
+        done = self.rejoin()
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertIn("coord.canary: 1 INSERT", self.saved("ledger"))
+        self.assertEqual(glob.glob(f"{self.old.data}.lost/*/unread"), [])
+
     def test_a_tables_owner_runs_nothing_as_superuser(self):
         """The planner calls the constant parts of an index expression. The owner's row security hides no saved row either."""
         made = f"{self.old.directory}/made"

@@ -103,6 +103,8 @@ class World:
         lab.await_leader(SETTLE_S)
         self.primary = self._await_rest()
         how = self._repair_standby()
+        for unread in lab.server(self.standby).data_dir.with_suffix(".lost").glob("*/unread"):
+            unread.unlink()  # the soak counts lost writes itself
         self.site(self.standby).appctl("stop")
         self.site(self.primary).appctl("start")
         lab.until(lambda: self.someone().service()["health"] == "ok", SETTLE_S, "health ok")
