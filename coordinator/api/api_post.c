@@ -173,6 +173,15 @@ static void answer_unmoved(const struct api_call *c, const struct command_operat
         api_answer(c->x, 200, started_body(c->s, start, 0, message, json_make_array()));
 }
 
+static const char *way_to_enforce(const struct service *svc)
+{
+    if (!svc->armed)
+        return "coordctl arm first; or, ";
+    if (svc->config.mode == MODE_SHADOW)
+        return "apply mode: propose or auto first; or, ";
+    return svc->paused ? "coordctl resume first; or, " : "";
+}
+
 void api_promote(const struct api_call *c)
 {
     const struct service *svc = c->svc;
@@ -191,8 +200,8 @@ void api_promote(const struct api_call *c)
     if (svc->primary == start->to) {
         answer_unmoved(c, start);
     } else if (switchover && start->kind != OPERATION_SWITCHOVER) {
-        text_set(fix, sizeof fix, "%sif the primary is lost: coordctl promote %s -s %s",
-                 svc->paused ? "coordctl resume first; or, " : "", in.site, svc->config.name);
+        text_set(fix, sizeof fix, "%sif the primary is lost: coordctl promote %s -s %s", way_to_enforce(svc), in.site,
+                 svc->config.name);
         api_refuse(c->x, STATUS_REFUSED, fix, "a switchover of %s is not possible: %s", svc->config.name,
                    phrase_say(why).text);
     } else if (start->kind == OPERATION_SWITCHOVER && switchover_target_refused(c->s, c->service, start->to, &why)) {

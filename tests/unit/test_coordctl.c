@@ -416,8 +416,12 @@ TEST(no_failover_is_promised_before_arm_or_in_shadow)
     assert_int_equal(run_with(shadow, "apply", "-f", "-"), 0);
     assert_int_equal(run("resume"), 0);
     assert_string_equal(out, "app is resumed: no failover starts before coordctl arm\n");
+    assert_int_equal(run("switchover", "site-b"), 1);
+    assert_says(err, "way out: coordctl arm first; or, ");
     assert_int_equal(run("arm"), 0);
     assert_string_equal(out, "app is armed: no failover starts while its mode is shadow\n");
+    assert_int_equal(run("switchover", "site-b"), 1);
+    assert_says(err, "way out: apply mode: propose or auto first; or, ");
     api_fixture_end();
 }
 
