@@ -28,7 +28,8 @@ static const struct field postgres_fields[] = {
     FIELD(site_config, tls, "tls", ENUM, .words = tls_words, .fallback = "verify",
           .help = "verify: sessions from other hosts use TLS, and the server's certificate must name `host` and be "
                   "signed by `tls.postgres_authority` of the node's file. off: anyone on the network path can read the "
-                  "sessions and impersonate either end. Loopback addresses need neither."),
+                  "sessions and impersonate either end. A loopback address gets no TLS either way, so "
+                  "pg_hba.conf needs a `host` line for it."),
 };
 const struct record postgres_record = RECORD("postgres", postgres_fields);
 
