@@ -28,6 +28,8 @@ def mistakes(node: CoordNode) -> list[str]:
 
     def get(path: str, **names: object) -> dict:
         code, text = node.get(path.format(**names))
+        if code != 200:  # an error fits the document too, and would leave the real answer unchecked
+            found.add(f"{path}: {code} {text[:200]}")
         response = document["paths"][path]["get"]["responses"][str(code)]
         if "$ref" in response:
             response = document["components"]["responses"][response["$ref"].rpartition("/")[2]]
