@@ -158,6 +158,8 @@ void api_warn_of_links(const struct state *s, const struct api_node *node, struc
 
 /* api_judge_partner.c: once its lease is enforced again, a sync service acknowledges nothing without a standby. */
 bool api_resume_stops_writes(const struct state *s, const struct service *svc);
+/* The way out for a service that only waits for `arm` or `resume`. */
+void api_way_to_resume(const struct state *s, const struct service *svc, int64_t now_ms, struct api_judgement *out);
 /* Replaces `out` when the news about the synchronous standby is worse. */
 void api_judge_partner(const struct state *s, const struct service *svc, const struct api_promises *promises,
                        struct api_judgement *out);

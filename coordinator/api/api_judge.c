@@ -497,12 +497,7 @@ static void judge_service(const struct state *s, service_id service, const struc
         return;
     }
     if (out->health == API_WARNING && (!svc->armed || svc->paused || resume_is_enough(s, service, now_ms)))
-        api_way_out(out, "%scoordctl %s %s",
-                    api_resume_stops_writes(s, svc)
-                        ? "first make a standby stream, or sync would stop all writes; then "
-                    : svc->armed && svc->paused ? "when the work that needed the pause is done, "
-                                                : "",
-                    svc->armed ? "resume" : "arm", svc->config.name);
+        api_way_to_resume(s, svc, now_ms, out);
 }
 
 static void judge_left_sites(const struct state *s, service_id service, struct api_judgement *out)

@@ -128,3 +128,21 @@ bool api_resume_stops_writes(const struct state *s, const struct service *svc)
             return false;
     return svc->config.replication == REPLICATION_SYNC && svc->config.mode != MODE_SHADOW;
 }
+
+void api_way_to_resume(const struct state *s, const struct service *svc, int64_t now_ms, struct api_judgement *out)
+{
+    bool stops_writes = api_resume_stops_writes(s, svc);
+    char span[TEXT_SPAN_MAX_BYTES];
+
+    if (stops_writes && svc->paused && svc->paused_until_ms > now_ms)
+        api_way_out(out,
+                    "the pause ends in %s, and sync then stops all writes: make a standby stream, or keep the pause "
+                    "with coordctl pause %s (without --for)",
+                    text_span(span, svc->paused_until_ms - now_ms), svc->config.name);
+    else
+        api_way_out(out, "%scoordctl %s %s",
+                    stops_writes                ? "first make a standby stream, or sync would stop all writes; then "
+                    : svc->armed && svc->paused ? "when the work that needed the pause is done, "
+                                                : "",
+                    svc->armed ? "resume" : "arm", svc->config.name);
+}

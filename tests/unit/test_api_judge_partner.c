@@ -44,6 +44,8 @@ TEST_ON(resume_is_not_advised_plainly_when_it_would_stop_the_writes, struct core
     assert_string_equal(judge(k)->way_out, "when the work that needed the pause is done, coordctl resume app");
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     assert_says(judge(k)->way_out, "first make a standby stream");
+    core_app(k)->paused_until_ms = k->state.now_ms + 30000;
+    assert_says(judge(k)->way_out, "the pause ends in 30 s, and sync then stops all writes");
 }
 
 /* A pause makes the service asynchronous, and only its lost primary could show that it is in sync again. */
