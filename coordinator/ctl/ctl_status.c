@@ -250,6 +250,8 @@ static void print_service(const struct ctl *ctl, const struct json_t *service, b
         ctl_print(ctl, "  DNS: %s\n", ctl_word(service, "names"));
     if (json_look_text(service, "requests") != NULL)
         ctl_print(ctl, "  requests: %s\n", ctl_word(service, "requests"));
+    if (!led)
+        ctl_print(ctl, "  what follows is from when this node last knew a leader, and may no longer be true:\n");
     print_replication(ctl, json_look(service, "replication"));
     print_sites(ctl, service);
 }

@@ -103,6 +103,7 @@ TEST(no_quorum_is_exit_3_and_a_lost_answer_4)
         "  way out: start coordd until a majority runs: a1, b1; if they are lost for good: coordctl members recover\n");
     assert_null(strstr(out, "heard"));
     assert_says(out, "lease live when this node last knew a leader\n");
+    assert_says(out, "may no longer be true:\n  SITE ");
     assert_int_equal(run("why", "other"), 1);
     assert_says(err, "as far as this node knows without a leader");
     assert_int_equal(run("pause", "app"), 3);
