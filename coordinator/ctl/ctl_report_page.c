@@ -49,6 +49,8 @@ struct ctl_text ctl_report_size(int64_t bytes)
     struct ctl_text out;
 
     field_print(&size, bytes, out.text);
+    if (strchr(out.text, 'B') == NULL) /* a file may leave the unit out, a sentence may not */
+        text_add(out.text, sizeof out.text, " bytes");
     return out;
 }
 

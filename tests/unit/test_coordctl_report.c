@@ -356,6 +356,8 @@ TEST(what_was_seen_lost_need_not_be_all)
 {
     make_page("{\"lost_bytes\":1024,\"operation\":{\"past_no_return\":true,\"from\":\"a\",\"to\":\"b\"}}");
     assert_says(out, "Data lost: 1KiB of WAL that a was seen to have written and b lacks, and anything ");
+    make_page("{\"lost_bytes\":8448,\"operation\":{\"past_no_return\":true}}");
+    assert_says(out, "Data lost: 8448 bytes of WAL");
     make_page("{\"lost_bytes\":0,\"operation\":{\"past_no_return\":true,\"from\":\"a\",\"to\":\"b\"}}");
     assert_says(out, "its last writes may be missing");
     make_page("{\"lost_at_least_bytes\":1024,\"operation\":{\"past_no_return\":true,\"from\":\"a\",\"to\":\"b\"}}");
