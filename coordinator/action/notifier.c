@@ -51,6 +51,7 @@ static void write_message(const struct notifier *n, const struct line *line, int
     const char *text = over ? config->resolved : config->text;
     const int64_t at_ms = over ? svc->outage.ended_ms : now_ms;
     const struct estimate end = estimate_of_outage(s, svc, now_ms);
+    const struct operation *move = outage_stuck_move(s, svc);
     char times[4][MESSAGE_TIME_MAX_BYTES], span[TEXT_SPAN_MAX_BYTES], cause[DETAIL_MAX_BYTES], status[STATUS_MAX_BYTES];
     const char *const values[WORD_COUNT] = {
         [WORD_SERVICE] = svc->config.name,
@@ -68,7 +69,10 @@ static void write_message(const struct notifier *n, const struct line *line, int
         [WORD_STATUS] = status,
     };
 
-    text_set(cause, sizeof cause, "the database at %s was not available", state_site_name(s, svc->outage.site));
+    if (move != NULL)
+        text_set(cause, sizeof cause, "the move to %s did not finish in time", state_site_name(s, move->to));
+    else
+        text_set(cause, sizeof cause, "the database at %s was not available", state_site_name(s, svc->outage.site));
     n->config.say_status(n->config.ctx, line->news.service, status, sizeof status);
     for (char *c = status;
          (c = strpbrk(c, "<>")) != NULL;) /* a program's output must not become a link or <!channel> in a chat */

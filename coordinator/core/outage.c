@@ -116,6 +116,20 @@ static bool move_by_hand_stuck(const struct state *s, const struct service *svc)
     return op->promoted_ms <= s->now_ms - START_MS && clients_wait(svc) && verdict_application_fails(s, svc);
 }
 
+static bool began_in(const struct outage *outage, const struct operation *op)
+{
+    return operation_by_hand(op) && op->from == outage->site && op->promoted_ms != 0 &&
+           op->promoted_ms <= outage->began_ms && (op->ended_ms == 0 || outage->began_ms <= op->ended_ms);
+}
+
+const struct operation *outage_stuck_move(const struct state *s, const struct service *svc)
+{
+    for (const struct operation *op = s->incidents; op < s->incidents + INCIDENTS_MAX; op++)
+        if (op->id != 0 && op->service == svc - s->services && began_in(&svc->outage, op))
+            return op;
+    return began_in(&svc->outage, &svc->operation) ? &svc->operation : NULL;
+}
+
 /* With broken glass the server waits for no partner. */
 static bool needs_partner(const struct service *svc)
 {

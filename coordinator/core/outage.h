@@ -56,6 +56,8 @@ bool outage_is_long_unusable(const struct outage *outage, int64_t now_ms);
 bool outage_waits_for_entry(const struct outage *outage, int64_t now_ms);
 /* An outage lasts, and the present primary has failed or cannot be used. The outage may have begun with the loss of another site. */
 bool outage_is_of_primary(const struct service *svc, int64_t now_ms);
+/* The move by hand whose steps at the new primary were still open when the last outage began; NULL: it began otherwise, or the move is forgotten. */
+const struct operation *outage_stuck_move(const struct state *s, const struct service *svc);
 /* A bit for each run of the operation that clients wait for. The checkpoint and the steps at other sites count only if such a run comes after them. */
 uint32_t outage_open_runs(const struct service *svc);
 /* Before `next` replaces the service's configuration: each receiver keeps what it was told, and a new one hears of no outage that is over. */

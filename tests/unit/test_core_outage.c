@@ -73,6 +73,7 @@ TEST_ON(people_are_told_at_the_start_each_half_hour_and_at_the_end, struct core 
     core_pass(k, MINUTE_MS);
     tell(k, CHAT, NOTICE_UPDATE, "");
     finish(k);
+    assert_null(outage_stuck_move(&k->state, core_app(k)));
     tell(k, CHAT, NOTICE_RESOLVED, "");
     tell(k, CUSTOMERS, NOTICE_RESOLVED, "bob@example.org (550)");
     assert_true(
@@ -248,8 +249,12 @@ TEST_ON(a_switchover_whose_step_keeps_failing_is_an_outage, struct core *k)
     }
     tell(k, CHAT, NOTICE_BEGAN, "");
     assert_int_equal(core_app(k)->outage.site, A);
+    assert_ptr_equal(outage_stuck_move(&k->state, core_app(k)), core_operation(k));
     finish(k);
     tell(k, CHAT, NOTICE_RESOLVED, "");
+    k->state.incidents[0] = *core_operation(k); /* the next one may begin before the message is sent */
+    *core_operation(k) = (struct operation){ 0 };
+    assert_int_equal(outage_stuck_move(&k->state, core_app(k))->to, B);
 }
 
 TEST_ON(so_is_a_promotion_that_began_in_a_pause_and_is_stuck_when_that_ends, struct core *k)
