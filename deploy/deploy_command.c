@@ -99,6 +99,6 @@ struct child *deploy_command_begin(uv_loop_t *loop, const struct child_config *c
         argv[i] = program->run[i];
     deploy_environment_fill(&environment, program, request);
     *d = (struct deploy_command){ .hides = request->hides, .done = done, .ctx = ctx };
-    name_program(d, program->run[0]);
+    name_program(d, program->run[program->named_word]);
     return child_begin(loop, config, &run, on_child, d);
 }

@@ -78,6 +78,7 @@ static bool shut_in(struct attempt *a, const struct allowed_program *program, st
                         program->name, ALLOWED_WORDS_MAX - (int)out->word_count);
         return false;
     }
+    out->named_word = out->word_count;
     for (uint32_t i = 0; i < program->word_count; i++)
         deploy_word(out, "%s", program->run[i]);
     return true;

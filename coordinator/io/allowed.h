@@ -28,6 +28,7 @@ struct allowed_program {
     uint8_t option_count;
     char options[ALLOWED_WORDS_MAX][ALLOWED_WORD_MAX_BYTES]; /* "key=value": a fence agent's standard input */
     bool show_output;                                        /* its output holds no secret, and may enter the log */
+    uint8_t named_word; /* the word of `run` that an error names: not 0 where coord has wrapped the program */
 };
 
 struct allowed_secret {
