@@ -199,6 +199,8 @@ int ctl_drill_start(const struct ctl *ctl);
 int ctl_drill_schedule(const struct ctl *ctl);
 int ctl_drill_status(const struct ctl *ctl);
 int ctl_drill_stop(const struct ctl *ctl);
+/* Prints where a drill stands, and what it waits for. */
+void ctl_drill_say(const struct ctl *ctl, const struct json_t *drill);
 /* Prints what `drill check` finds; `count` gets the number of findings. The exit code is not OK only when no node could be asked about the service. */
 int ctl_drill_look(const struct ctl *ctl, size_t *count);
 int ctl_members_list(const struct ctl *ctl);

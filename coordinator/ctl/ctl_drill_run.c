@@ -19,7 +19,7 @@ static struct json_t *ask(const struct ctl *ctl, int *exit_code)
     return ctl_call(ctl, ctl_service_path(ctl, "").text, NULL, exit_code);
 }
 
-static void say(const struct ctl *ctl, const struct json_t *drill)
+void ctl_drill_say(const struct ctl *ctl, const struct json_t *drill)
 {
     const char *phase = ctl_word(drill, "phase"), *home = ctl_word(drill, "home"), *away = ctl_word(drill, "away");
     const char *waits_for = json_look_text(drill, "waits_for");
@@ -116,7 +116,7 @@ static int follow(const struct ctl *ctl, int64_t id)
         /* The end of a wait is no news. */
         if (mine && !ctl->json && strncmp(said.text, gist_of(drill).text, strlen(gist_of(drill).text)) != 0) {
             said = gist_of(drill);
-            say(ctl, drill);
+            ctl_drill_say(ctl, drill);
         }
         if (ended && ctl->json)
             ctl_print_json(ctl, drill);
@@ -268,7 +268,7 @@ int ctl_drill_start(const struct ctl *ctl)
         return exit_code;
     id = ctl_number(answer, "id", 0);
     if (ctl->no_wait)
-        ctl_print_answer(ctl, answer, say);
+        ctl_print_answer(ctl, answer, ctl_drill_say);
     else if (!ctl->json)
         ctl_print(ctl, "drill %" PRId64 " has begun. It goes on without this terminal: coordctl drill status %s\n", id,
                   ctl->service);
@@ -286,12 +286,12 @@ int ctl_drill_status(const struct ctl *ctl)
         exit_code =
             ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl help drill start", "there was no drill of %s yet", ctl->service);
     else if (answer != NULL)
-        ctl_print_answer(ctl, drill, say);
+        ctl_print_answer(ctl, drill, ctl_drill_say);
     json_free(answer);
     return exit_code;
 }
 
 int ctl_drill_stop(const struct ctl *ctl)
 {
-    return ctl_show(ctl, ctl_service_path(ctl, "/drill/stop").text, ctl_body(ctl), say);
+    return ctl_show(ctl, ctl_service_path(ctl, "/drill/stop").text, ctl_body(ctl), ctl_drill_say);
 }

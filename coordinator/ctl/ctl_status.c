@@ -244,6 +244,10 @@ static void print_service(const struct ctl *ctl, const struct json_t *service, b
         ctl_print(ctl, "  way out: %s\n", way_out);
     if (json_look_text(service, "also") != NULL)
         ctl_print(ctl, "  also: %s\n", ctl_word(service, "also"));
+    if (json_look_bool(json_look(service, "drill"), "active")) {
+        ctl_print(ctl, "  ");
+        ctl_drill_say(ctl, json_look(service, "drill"));
+    }
     if (!json_look_null(service, "operation"))
         print_operation(ctl, json_look(service, "operation"));
     if (json_look_text(service, "names") != NULL && !ctl_is(service, "names", ctl_word(service, "summary")))

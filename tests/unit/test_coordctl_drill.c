@@ -219,6 +219,8 @@ TEST(a_drill_is_begun_with_open_eyes_looked_at_and_stopped)
                          "--confirm", "app", "--no-wait"),
                      0);
     assert_says(out, " (switchover): the service leaves site-a for site-b");
+    assert_int_equal(run("status"), 0);
+    assert_says(out, " (switchover): the service ");
     assert_int_equal(run("drill", "start", "--mode", "switchover", "--confirm", "app"), 1);
     assert_says(err, "is under way");
     assert_int_equal(run("drill", "status", "--json"), 0);
