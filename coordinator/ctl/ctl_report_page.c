@@ -328,18 +328,36 @@ void ctl_report_steps(struct ctl_page *page, const char *heading, const struct j
     ctl_page_table_end(page);
 }
 
-static bool is_deviation(const struct json_t *event)
+/* A node's opinion of the other site, between a drill's two moves. */
+static bool is_about_the_stay(const struct json_t *record, const struct json_t *event)
 {
-    return text_has_word(
-        "approved aborted vouched step_failed step_skipped action_failed sighting may_write step_begun "
-        "step_left_out step_repeated paused drill_ended drill_left drill_stays",
-        ctl_word(event, "fact"));
+    const struct json_t *drill = json_look(record, "drill"), *moves = json_look(record, "moves");
+    int64_t at_ms = ctl_number(event, "at_ms", 0), home_ms = INT64_MAX;
+
+    if (drill == NULL || ctl_is(drill, "mode", "isolated") || !ctl_is(event, "fact", "opinion") ||
+        !ctl_is(event, "site", ctl_word(drill, "away")))
+        return false;
+    for (size_t i = json_item_count(moves); i-- > 0;)
+        if (ctl_is(operation_of(json_item(moves, i)), "to", ctl_word(drill, "home")))
+            home_ms = ctl_number(operation_of(json_item(moves, i)), "started_ms", home_ms);
+    return at_ms > ctl_number(operation_of(json_item(moves, 0)), "ended_ms", INT64_MAX) && at_ms < home_ms;
 }
 
-/* A drill stops servers on purpose, so the page of a passed drill leaves out the nodes' opinions. They stay in the record. */
+/* A failure in the first minute of a stay does not fail the drill, but its reader must see it. */
+static bool is_deviation(const struct json_t *record, const struct json_t *event)
+{
+    return text_has_word(
+               "approved aborted vouched step_failed step_skipped action_failed sighting may_write step_begun "
+               "step_left_out step_repeated paused drill_ended drill_left drill_stays not_notified",
+               ctl_word(event, "fact")) ||
+           (is_about_the_stay(record, event) && ctl_word_or(json_look(event, "facts"), "looks", "")[0] != '\0');
+}
+
+/* A drill stops servers on purpose, so the page of a passed drill leaves out the nodes' opinions during its moves. They stay in the record. */
 static bool is_noise(const struct json_t *record, const struct json_t *event)
 {
-    return ctl_is(json_look(record, "drill"), "phase", "passed") && ctl_is(event, "event", "opinion");
+    return ctl_is(json_look(record, "drill"), "phase", "passed") && ctl_is(event, "event", "opinion") &&
+           !is_about_the_stay(record, event);
 }
 
 static void say_event(struct ctl_page *page, const struct json_t *record, const struct json_t *event)
@@ -359,7 +377,7 @@ static void say_events(struct ctl_page *page, const struct json_t *record, bool 
 
     ctl_page_table(page, headings, 4);
     for (size_t i = 0; i < json_item_count(lines); i++)
-        if (all ? !is_noise(record, json_item(lines, i)) : is_deviation(json_item(lines, i)))
+        if (all ? !is_noise(record, json_item(lines, i)) : is_deviation(record, json_item(lines, i)))
             say_event(page, record, json_item(lines, i));
     ctl_page_table_end(page);
 }
@@ -393,7 +411,7 @@ static void say_deviations(struct ctl_page *page, const struct json_t *record)
     for (size_t i = 0; i < json_item_count(moves); i++) /* of a drill */
         overridden = say_overrides(page, json_item(moves, i)) || overridden;
     for (size_t i = 0; i < json_item_count(lines); i++)
-        count += is_deviation(json_item(lines, i)) ? 1 : 0;
+        count += is_deviation(record, json_item(lines, i)) ? 1 : 0;
     if (count > 0)
         say_events(page, record, false);
     else if (!overridden && !forgotten)

@@ -273,6 +273,27 @@ TEST(a_repeated_step_and_a_pause_are_deviations)
     assert_null(strstr(out, "went as planned"));
     make_page(replaced(record, "granted", "paused"));
     assert_null(strstr(out, "went as planned"));
+    make_page(replaced(record, "granted", "not_notified"));
+    assert_null(strstr(out, "went as planned"));
+}
+
+TEST(so_is_what_fails_at_the_other_site_between_the_moves_of_a_drill)
+{
+    const char *record =
+        "{\"drill\":{\"phase\":\"passed\",\"home\":\"a\",\"away\":\"b\"},\"moves\":["
+        "{\"operation\":{\"to\":\"b\",\"ended_ms\":2000}},{\"operation\":{\"to\":\"a\",\"started_ms\":8000}}],"
+        "\"lines\":[{\"event\":\"opinion\",\"fact\":\"opinion\",\"site\":\"b\",\"at_ms\":5000,"
+        "\"facts\":{\"looks\":\"application\"},\"text\":\"it answers 503\"}]}";
+    const char *const harmless[][2] = { { "5000", "1000" }, { "5000", "9000" }, { "\"site\":\"b", "\"site\":\"a" } };
+
+    make_page(record);
+    assert_null(strstr(out, "went as planned"));
+    assert_says(out, "it answers 503");
+    for (size_t i = 0; i < sizeof harmless / sizeof harmless[0]; i++) {
+        make_page(replaced(record, harmless[i][0], harmless[i][1]));
+        assert_says(out, "went as planned");
+        assert_null(strstr(out, "it answers 503"));
+    }
 }
 
 TEST(the_critical_path_leads_through_the_site_at_which_a_step_ended_last)
