@@ -341,12 +341,6 @@ static bool number_named(const struct api_call *c, uint64_t *id)
     return found;
 }
 
-static void refuse_number(const struct api_call *c, uint64_t id)
-{
-    api_refuse(c->x, STATUS_NOT_FOUND, "coordctl incidents",
-               "there is no operation %" PRIu64 " (the last %d that ended are kept)", id, INCIDENTS_MAX);
-}
-
 /* A drill has a number like an operation's, and people mix them up. They may have wanted to approve its move, not to end it. */
 static bool refused_as_drill(const struct api_call *c, uint64_t id)
 {
@@ -373,7 +367,8 @@ const struct operation *api_operation_named(const struct api_call *c)
         return NULL;
     op = api_find_operation(c->s, id);
     if (op == NULL && !refused_as_drill(c, id))
-        refuse_number(c, id);
+        api_refuse(c->x, STATUS_NOT_FOUND, "coordctl incidents",
+                   "there is no operation %" PRIu64 " (the last %d that ended are kept)", id, INCIDENTS_MAX);
     return op;
 }
 
@@ -389,7 +384,11 @@ void api_get_report(const struct api_call *c)
         return;
     record = api_report(c->api, id, NULL);
     if (record == NULL) {
-        refuse_number(c, id);
+        api_refuse(c->x, STATUS_NOT_FOUND,
+                   "coordctl incidents; older reports are in node/reports of a node's data_dir (docs/reports.md)",
+                   "there is no operation or drill %" PRIu64
+                   " (the last %d operations that ended are kept, and each service's last two drills)",
+                   id, INCIDENTS_MAX);
         return;
     }
     if (format == NULL || strcmp(format, "json") == 0) {

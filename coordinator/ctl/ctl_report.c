@@ -241,7 +241,8 @@ static int check_link(const struct ctl *ctl, const struct links *links, const st
     if (found || before == NULL)
         return CTL_OK;
     if (!of_files && before->place + 1 < link->place)
-        return ctl_fail(ctl, STATUS_REFUSED, "name the reports between them, too",
+        return ctl_fail(ctl, STATUS_REFUSED,
+                        "name the reports between them, too; a node writes each one five minutes after its operation",
                         "the chain has a gap: number %" PRId64 " is missing between %s and %s", before->place + 1,
                         before->path, link->path);
     return ctl_fail(ctl, STATUS_REFUSED,

@@ -198,6 +198,7 @@ TEST(a_promotion_is_followed_step_by_step_to_its_end)
     (void)parsed();
     assert_int_equal(run("abort", id), 1);
     assert_int_equal(run("report", "999999"), 1);
+    assert_says(err, "older reports are in node/reports");
     assert_int_equal(run("promote", "site-b", "-s", "app"), 0);
     assert_string_equal(out, "it is the primary already\n");
 }
