@@ -116,10 +116,17 @@ static bool move_by_hand_stuck(const struct state *s, const struct service *svc)
     return op->promoted_ms <= s->now_ms - START_MS && clients_wait(svc) && verdict_application_fails(s, svc);
 }
 
+/* The checkpoint may keep a move open for minutes, in which its old site can be lost as the partner. */
 static bool began_in(const struct outage *outage, const struct operation *op)
 {
-    return operation_by_hand(op) && op->from == outage->site && op->promoted_ms != 0 &&
-           op->promoted_ms <= outage->began_ms && (op->ended_ms == 0 || outage->began_ms <= op->ended_ms);
+    if (!operation_by_hand(op) || op->from != outage->site || op->promoted_ms == 0 ||
+        op->promoted_ms > outage->began_ms || (op->ended_ms != 0 && op->ended_ms < outage->began_ms))
+        return false;
+    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
+        if (run->step != STEP_CHECKPOINT && !operation_run_is_elsewhere(op, run) &&
+            (!run_ended(run) || run->ended_ms >= outage->began_ms))
+            return true;
+    return false;
 }
 
 const struct operation *outage_stuck_move(const struct state *s, const struct service *svc)

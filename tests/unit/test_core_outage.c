@@ -255,6 +255,8 @@ TEST_ON(a_switchover_whose_step_keeps_failing_is_an_outage, struct core *k)
     k->state.incidents[0] = *core_operation(k); /* the next one may begin before the message is sent */
     *core_operation(k) = (struct operation){ 0 };
     assert_int_equal(outage_stuck_move(&k->state, core_app(k))->to, B);
+    core_app(k)->outage.began_ms = k->state.now_ms + 1; /* the partner is lost while only the checkpoint is open */
+    assert_null(outage_stuck_move(&k->state, core_app(k)));
 }
 
 TEST_ON(so_is_a_promotion_that_began_in_a_pause_and_is_stuck_when_that_ends, struct core *k)
