@@ -21,6 +21,8 @@ struct space_watch {
     char directory[PATH_MAX];
     struct space last, found;
     int found_errno;
+    void (*fatal)(void *ctx, const char *reason);
+    void *fatal_ctx;
     void (*closed)(void *ctx);
     void *closed_ctx;
 };
@@ -57,7 +59,9 @@ static void take(struct space_watch *w)
     enum space_level before = w->last.level;
     bool news = w->found_errno != w->failed_errno;
     w->failed_errno = w->found_errno;
-    if (w->found_errno != 0 && news)
+    if (w->found_errno == ENOENT && !w->closing)
+        w->fatal(w->fatal_ctx, "the Raft log was deleted, moved or unmounted while coordd ran");
+    else if (w->found_errno != 0 && news)
         log_event(LOG_LEVEL_WARNING, "disk_space_unknown", "directory=%s reason=%s", w->directory,
                   strerror(w->found_errno));
     if (w->found_errno != 0)
@@ -94,11 +98,14 @@ static void on_timer(uv_timer_t *timer)
         w->looking = uv_queue_work(timer->loop, &w->look, look, on_looked) == 0;
 }
 
-struct space_watch *space_watch_create(uv_loop_t *loop, const char *directory)
+struct space_watch *space_watch_create(uv_loop_t *loop, const char *directory,
+                                       void (*fatal)(void *ctx, const char *reason), void *ctx)
 {
     struct space_watch *w = memory_zeroed(sizeof *w);
     text_set(w->directory, sizeof w->directory, "%s", directory);
     w->timer.data = w->look.data = w;
+    w->fatal = fatal;
+    w->fatal_ctx = ctx;
     look(&w->look);
     take(w);
     int rv = uv_timer_init(loop, &w->timer);

@@ -1,5 +1,5 @@
 /* What is free for the directory of the Raft log, looked at every few seconds while the node runs. Off the loop's thread: a disk that hangs must
- * not hold the loop. Decides how much is too little, and logs each change of level once. */
+ * not hold the loop. Decides how much is too little, and logs each change of level once. It also notices a directory that is gone. */
 #ifndef COORD_RAFT_SPACE_WATCH_H
 #define COORD_RAFT_SPACE_WATCH_H
 
@@ -11,8 +11,10 @@
 
 struct space_watch; /* opaque */
 
-/* Looks once, here: at a start the caller waits for the disk anyway. `directory` is copied. */
-struct space_watch *space_watch_create(uv_loop_t *loop, const char *directory);
+/* Looks once, here: at a start the caller waits for the disk anyway. `directory` is copied. `fatal` is called when it no longer exists:
+ * libraft would go on writing to its open files, and fail only in the next election, when the node is needed. */
+struct space_watch *space_watch_create(uv_loop_t *loop, const char *directory,
+                                       void (*fatal)(void *ctx, const char *reason), void *ctx);
 /* As it was at the last look that succeeded. */
 struct space space_watch_last(const struct space_watch *w);
 /* `closed` fires later, once; the object is freed then. */

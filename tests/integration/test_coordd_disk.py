@@ -281,6 +281,14 @@ cluster:
         child.send_signal(signal.SIGTERM)
         self.assertEqual(child.wait(10), 0, log.read_text(encoding="utf-8"))
 
+    def test_a_node_whose_log_is_deleted_under_it_ends(self):
+        self.bootstrap()
+        child, log = self.start()
+        self.await_log(log, "event=started")
+        shutil.rmtree(self.data / "node")
+        self.await_log(log, "event=fatal", "the Raft log was deleted")
+        self.assertEqual(child.wait(10), 42)
+
     def cluster(self):
         """Three nodes on this host: by name, the file and the socket of each."""
         made = {}
