@@ -306,6 +306,8 @@ bool api_judge_refusal(const struct state *s, const struct service *svc, const s
 
 /* Sets the way out for a site that asks for no lease. */
 void api_way_to_lease(const struct state *s, site_id site, struct api_judgement *out);
+/* What ends the silence of the primary's node or guard. The caller adds the name of the site. */
+const char *api_repair_of_silence(const struct state *s, const struct service *svc);
 /* The server at the primary's site is refused the lease: it is another database, an older copy, or runs without its guard. */
 bool api_judge_server(const struct state *s, const struct service *svc, struct api_judgement *out);
 /* Another node than the last holder has a primary at that site, and gets no lease for it (promotion_holder_may_wake): whether, and what to do. */

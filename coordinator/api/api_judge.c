@@ -128,8 +128,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     const struct service *svc = &s->services[service];
     const char *primary = state_site_name(s, svc->primary), *to = state_site_name(s, target);
     bool silence = verdict_is_silence(&svc->views[svc->primary]), guard = silence && state_heard(s, svc->lease.holder);
-    const char *repair = guard ? "correct guard_socket, or restart PostgreSQL with lease_guard, at "
-                               : "start coordd, or open its port, at ";
+    const char *repair = api_repair_of_silence(s, svc);
     uint32_t no = target != SITE_NONE ? standing_gates(s, service, target, now_ms) : 1u << GATE_TARGET;
     bool no_standby = (no & GATES_OF_A_STANDBY) != 0;
     bool may_lose_writes = (no & ((1u << GATE_READY) | (1u << GATE_GAP))) != 0;

@@ -30,6 +30,19 @@ void api_way_to_lease(const struct state *s, site_id site, struct api_judgement 
         api_way_out(out, "check that PostgreSQL and coordd run at %s (journalctl -u coordd)", state_site_name(s, site));
 }
 
+const char *api_repair_of_silence(const struct state *s, const struct service *svc)
+{
+    node_id node = state_site_node(s, svc->primary);
+
+    if (state_heard(s, svc->lease.holder))
+        return "correct guard_socket, or restart PostgreSQL with lease_guard, at ";
+    if (node == 0)
+        return "coordctl members add a coordinator at ";
+    return state_member_slot(s, svc->lease.holder) < 0 && state_heard(s, node)
+               ? "if the lease does not come, read the log of the new coordd at "
+               : "start coordd, or open its port, at ";
+}
+
 /* A guard that a pause has opened stays open until its node closes it. An operator who reads "nothing is written" may vouch for the fence. */
 static const char *writes_without_lease(const struct service *svc)
 {

@@ -386,8 +386,8 @@ static bool has_one_kind_of_evidence(const struct question *q)
 {
     const struct site_config *at = service_config_site(&q->svc->config, q->svc->primary);
 
-    because(q, PHRASE_ONE_EVIDENCE, "%s", primary_name(q));
-    return at == NULL || (at->health_url[0] == '\0' && state_site_node(q->s, q->svc->primary) == 0);
+    because(q, state_site_node(q->s, q->svc->primary) ? PHRASE_REPLACED : PHRASE_ONE_EVIDENCE, "%s", primary_name(q));
+    return at == NULL || (at->health_url[0] == '\0' && !verdict_silence_tells(q->s, q->svc));
 }
 
 static bool another_moves(const struct question *q)

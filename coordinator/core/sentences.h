@@ -151,6 +151,7 @@
     X(PHRASE_LOOKS_AGAIN, "looks_again", "failover starts in {left_ms} if {site} stays {verdict}: the service was just resumed or armed, and the probes look again") \
     X(PHRASE_NOT_DOWN, "not_down", "{site} is {verdict}; a failover waits until it is down for {wait_ms}") \
     X(PHRASE_ONE_EVIDENCE, "one_evidence", "a failover needs a second kind of evidence that {site} is down: add `health` to the site, or a coordinator there") \
+    X(PHRASE_REPLACED, "replaced", "PostgreSQL at {site} answers, and only waits for a node in place of the removed one to take its lease") \
     X(PHRASE_PARALLEL, "parallel", "another service is being moved: this one waits for its turn") \
     X(PHRASE_LOW_SCORE, "low_score", "the last check scores {score}, below the threshold of {threshold}: mend what it found, then coordctl drill start {service} --mode check") \
     X(PHRASE_BOOT, "boot", "the coordinators have just come back, and {site} may still be starting: waits up to {minutes} min, or coordctl promote {target} -s {service}") \

@@ -169,6 +169,13 @@ bool verdict_seen_up(const struct state *s, const struct service *svc)
     return count(s, &svc->views[svc->primary], svc->primary).up > 0;
 }
 
+bool verdict_silence_tells(const struct state *s, const struct service *svc)
+{
+    bool holder_removed = svc->lease.holder != 0 && state_member_slot(s, svc->lease.holder) < 0;
+
+    return state_site_node(s, svc->primary) != 0 && !(holder_removed && verdict_seen_up(s, svc));
+}
+
 bool verdict_application_fails(const struct state *s, const struct service *svc)
 {
     const struct site_view *view = &svc->views[svc->primary];

@@ -32,6 +32,9 @@ bool verdict_writes(const struct state *s, const struct service *svc);
 bool verdict_serves(const struct state *s, const struct service *svc);
 /* A node that is heard says that the primary is up. */
 bool verdict_seen_up(const struct state *s, const struct service *svc);
+/* The silence of the primary's site would be evidence. It is none without a node there, nor while a person replaces the lease's holder beside a server that
+ * answers: the new node is silent because it has not been started yet, and is then heard before it has the lease. */
+bool verdict_silence_tells(const struct state *s, const struct service *svc);
 /* Some node that is heard can log in at the site's server. */
 bool verdict_takes_logins(const struct state *s, const struct service *svc, site_id site);
 
