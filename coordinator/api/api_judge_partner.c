@@ -129,9 +129,19 @@ bool api_resume_stops_writes(const struct state *s, const struct service *svc)
     return svc->config.replication == REPLICATION_SYNC && svc->config.mode != MODE_SHADOW;
 }
 
+/* SITE_NONE: there is none. */
+static site_id standby_from_before_restore(const struct service *svc)
+{
+    for (unsigned i = 0; i < svc->config.site_count; i++)
+        if (standby_predates_restore(svc, svc->config.sites[i].site))
+            return svc->config.sites[i].site;
+    return SITE_NONE;
+}
+
 void api_way_to_resume(const struct state *s, const struct service *svc, int64_t now_ms, struct api_judgement *out)
 {
     bool stops_writes = api_resume_stops_writes(s, svc);
+    site_id old = standby_from_before_restore(svc);
     char span[TEXT_SPAN_MAX_BYTES];
 
     if (stops_writes && svc->paused && svc->paused_until_ms > now_ms)
@@ -139,6 +149,11 @@ void api_way_to_resume(const struct state *s, const struct service *svc, int64_t
                     "the pause ends in %s, and sync then stops all writes: make a standby stream, or keep the pause "
                     "with coordctl pause %s (without --for)",
                     text_span(span, svc->paused_until_ms - now_ms), svc->config.name);
+    else if (svc->armed && svc->paused && old != SITE_NONE)
+        api_way_out(out,
+                    "%s may hold the history from before the restore: rescue what you need, and make a new copy there "
+                    "(docs/runbook.md); then coordctl resume %s",
+                    state_site_name(s, old), svc->config.name);
     else
         api_way_out(out, "%scoordctl %s %s",
                     stops_writes                ? "first make a standby stream, or sync would stop all writes; then "

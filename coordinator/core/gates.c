@@ -290,11 +290,11 @@ static bool target_is_not_ready(const struct question *q)
     const struct service *svc = q->svc;
     bool lost = verdict_accuses_primary(svc); /* then there is nothing to stream from */
 
-    if (q->target < SITES_MAX && svc->views[q->target].behind)
+    if (standby_restore_is_recent(svc) || (q->target < SITES_MAX && standby_predates_restore(svc, q->target)))
+        because(q, PHRASE_BEFORE_RESTORE, "%s", target_name(q));
+    else if (q->target < SITES_MAX && svc->views[q->target].behind)
         because(q, PHRASE_UNRECEIVED, "%s\t%" PRId64 "\t%" PRIu32, target_name(q),
                 q->s->now_ms - svc->views[q->target].unreceived_ms, svc->config.max_lag_ms);
-    else if (standby_restore_is_recent(svc))
-        because(q, PHRASE_BEFORE_RESTORE, "%s", target_name(q));
     else if (target_opinion(q->s, svc, q->target)->missed)
         because(q, PHRASE_MISSED, "%s\t%" PRIu32, target_name(q), svc->config.max_lag_ms);
     else

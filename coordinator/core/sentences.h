@@ -134,7 +134,7 @@
     X(PHRASE_MODE, "mode", "mode is {mode}: coord moves nothing until the services file says mode: auto or propose") \
     X(PHRASE_VM_PAUSE, "vm_pause", "a virtual machine that was paused could wake and still write: set accept_vm_pause: true, or give {site} a switch_off_program") \
     X(PHRASE_UNRECEIVED, "unreceived", "make {site} stream from the primary: it has received nothing for {silent_ms} while the primary may have written; {allowed_ms} are allowed") \
-    X(PHRASE_BEFORE_RESTORE, "before_restore", "the primary went back to an older state, and {site} has not caught up since; if it holds the history from before, make a new copy there") \
+    X(PHRASE_BEFORE_RESTORE, "before_restore", "the primary went back to an older state, and {site} has not caught up since; if it holds the history from before, a move there undoes that: make a new copy there") \
     X(PHRASE_MISSED, "missed", "by its own node's count, {site} may have missed more than {allowed_ms} of writes; that stands until it streams from a running primary, and that node's probes get in at both") \
     X(PHRASE_LAGS, "lags", "{site} streams but lags: wait until it is within {allowed_ms} and {allowed_bytes} bytes of the primary; reset any recovery_min_apply_delay, and see that the probes get in") \
     X(PHRASE_LAGGED, "lagged", "make {site} stream from the primary: when last measured it lagged by more than {allowed_ms} or {allowed_bytes} bytes, or it has branched off") \

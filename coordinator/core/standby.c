@@ -71,6 +71,11 @@ bool standby_restore_is_recent(const struct service *svc)
     return svc->restored_ms != 0 && svc->renewed_ms - svc->restored_ms <= (int64_t)svc->config.max_lag_ms;
 }
 
+bool standby_predates_restore(const struct service *svc, site_id site)
+{
+    return svc->views[site].unreceived_ms != 0 && svc->views[site].unreceived_ms <= svc->restored_ms;
+}
+
 static int64_t trail_step_ms(const struct service *svc)
 {
     return svc->config.max_lag_ms / (TRAIL_COUNT - 1);

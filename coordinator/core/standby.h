@@ -32,6 +32,8 @@ void standby_primary_wrote_unseen(const struct state *s, struct service *svc);
 void standby_primary_restored(const struct state *s, struct service *svc);
 /* The lag cannot tell such a standby from a good one yet. So a standby is ready only if it shows a canary from after restored_ms. */
 bool standby_restore_is_recent(const struct service *svc);
+/* The site has received nothing since the primary was restored, so it holds the history that was given up. */
+bool standby_predates_restore(const struct service *svc, site_id site);
 
 /* The site's own node last reported a standby within the policy's lag, and the site has not fallen behind since. `slot` is that node's, or -1. */
 bool standby_ready(const struct service *svc, site_id site, int slot);

@@ -183,3 +183,33 @@ TEST_ON(a_switchover_that_prepares_does_not_hide_that_the_primary_refuses_writes
     assert_says(judge_with(k, refused)->summary, "PostgreSQL of site-a refuses all writes");
     assert_int_equal(judge_with(k, refused)->health, API_CRITICAL);
 }
+
+TEST_ON(after_a_restore_the_old_standby_is_named_for_what_it_is, struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    core_app(k)->views[B].unreceived_ms = core_app(k)->renewed_ms - 200000;
+    core_app(k)->views[B].behind = true;
+    assert_says(gates_say(&k->state, APP, B, 1u << GATE_READY, k->now_ms).text, "make site-b stream");
+    core_app(k)->restored_ms = core_app(k)->renewed_ms - 100000;
+    assert_says(gates_say(&k->state, APP, B, 1u << GATE_READY, k->now_ms).text, "a move there undoes that");
+    assert_says(judge(k)->way_out, "site-b may hold the history from before the restore");
+}
+
+TEST_ON(replacing_the_holder_beside_a_healthy_server_starts_no_failover, struct core *k)
+{
+    struct member *old = &k->state.members[0], added = *old;
+
+    core_app(k)->config.sites[A].health_url[0] = '\0';
+    assert_accepted(core_opinion(k, NODE_B, A, OPINION_UP, ROLE_PRIMARY, 0) && core_heard(k, NODE_A, false), k);
+    *old = (struct member){ 0 };
+    assert_accepted(core_expire(k), k);
+    assert_says(judge(k)->way_out, "coordctl members add a coordinator at site-a");
+    added.id = 9;
+    for (unsigned heard = 0; heard < 2; heard++) {
+        added.heard = heard == 1;
+        *old = added;
+        assert_int_not_equal(gates_check(&k->state, APP, B, OPERATION_FAILOVER, 0, k->now_ms) & 1u << GATE_EVIDENCE, 0);
+    }
+    core_app(k)->lease.holder = added.id;
+    assert_int_equal(gates_check(&k->state, APP, B, OPERATION_FAILOVER, 0, k->now_ms) & 1u << GATE_EVIDENCE, 0);
+}
