@@ -467,13 +467,13 @@ static bool next_time(const struct service *svc, int64_t now_ms, struct command 
     return true;
 }
 
-/* A proposal stands until the primary is seen to be back. An accusation also lapses when one of its witnesses restarts. */
+/* A proposal stands until the primary is seen to be back. An accusation also lapses when one of its witnesses restarts, and a node that returns brings its old `up`. */
 static bool next_withdrawal(const struct state *s, const struct service *svc, struct command *out)
 {
     const struct operation *op = &svc->operation;
     enum verdict verdict = svc->views[op->from].verdict;
 
-    if (verdict_accuses(verdict) || !verdict_seen_up(s, svc))
+    if (verdict_accuses(verdict) || !(verdict_takes_logins(s, svc, op->from) || verdict_writes(s, svc)))
         return false;
     return undo(op, out, phrase_of(PHRASE_BACK, "%s\t%s", state_site_name(s, op->from), verdict_word(verdict)));
 }

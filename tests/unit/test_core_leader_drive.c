@@ -229,8 +229,20 @@ TEST_ON(a_proposal_whose_reason_is_gone_is_withdrawn, struct core *k)
     assert_int_equal(core_operation(k)->state, OPERATION_PROPOSED);
     assert_false(leader_proposes(k, COMMAND_OPERATION_ABORT));
     assert_accepted(core_heard(k, NODE_A, true), k);
-    assert_accepted(core_opinion(k, NODE_B, A, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_accepted(core_canary(k, NODE_B, ROLE_PRIMARY, CANARY_WRITTEN), k);
     assert_true(leader_proposes(k, COMMAND_OPERATION_ABORT));
+}
+
+TEST_ON(the_old_opinion_of_a_node_that_is_back_withdraws_no_proposal, struct core *k)
+{
+    core_app(k)->config.mode = MODE_PROPOSE;
+    assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_WRITTEN), k);
+    lose_a(k);
+    leader_carry_on(k);
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DEGRADED);
+    assert_false(leader_proposes(k, COMMAND_OPERATION_ABORT));
+    assert_int_equal(core_operation(k)->state, OPERATION_PROPOSED);
 }
 
 /* --- carrying an operation on --- */
