@@ -271,7 +271,8 @@ void api_rejoin(const struct api_call *c)
 }
 
 /* What protects the service once it is armed or resumed. */
-static const char *what_may_start(const struct state *s, const struct service *svc, enum service_change change)
+static const char *what_may_start(const struct state *s, const struct service *svc, enum service_change change,
+                                  int64_t now_ms)
 {
     if (!svc->armed && change != SERVICE_ARM)
         return "no failover starts before coordctl arm";
@@ -279,7 +280,10 @@ static const char *what_may_start(const struct state *s, const struct service *s
         return "lease_guard refuses writes until the first lease; coordctl status says what that waits for";
     if (api_resume_stops_writes(s, svc))
         return "no standby is seen to stream, so replication: sync stops all writes; coordctl pause lets them go on";
-    return svc->config.mode == MODE_SHADOW ? "no failover starts while its mode is shadow" : "a failover may start";
+    if (svc->config.mode == MODE_SHADOW)
+        return "no failover starts while its mode is shadow";
+    return gate_abort_pause_left_ms(svc, now_ms) > 0 ? "a failover may start one minute after the last one was aborted"
+                                                     : "a failover may start";
 }
 
 void api_service_set(const struct api_call *c)
@@ -309,7 +313,7 @@ void api_service_set(const struct api_call *c)
                  "%s is armed, and paused: no failover starts before coordctl resume %s", name, name);
     else
         text_set(submission.message, sizeof submission.message, "%s is %s: %s", name,
-                 change == SERVICE_ARM ? "armed" : "resumed", what_may_start(c->s, c->svc, change));
+                 change == SERVICE_ARM ? "armed" : "resumed", what_may_start(c->s, c->svc, change, api_now_ms(c->api)));
     api_submit(c, &submission);
 }
 
