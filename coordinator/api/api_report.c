@@ -86,8 +86,8 @@ static struct json_t *view_phases(const struct operation *op)
     put_span(o, "detection_ms", op->kind == OPERATION_FAILOVER ? span(op->renewed_ms, op->detected_ms) : -1);
     put_span(o, "decision_ms", span(op->detected_ms, op->started_ms));
     put_span(o, "preparation_ms", span(op->started_ms, prepared_ms));
-    put_span(o, "fence_ms", span(prepared_ms != 0 ? prepared_ms : op->started_ms, op->certified_ms));
-    put_span(o, "choice_ms", span(op->certified_ms, op->promoted_ms));
+    put_span(o, "fence_ms", span(prepared_ms != 0 ? prepared_ms : op->started_ms, operation_fenced_ms(op)));
+    put_span(o, "choice_ms", span(operation_fenced_ms(op), op->promoted_ms));
     put_span(o, "promotion_ms", span(op->promoted_ms, written_ms));
     put_span(o, "takeover_ms", span(written_ms, takeover_end(op)));
     put_span(o, "writable_ms", span(op->detected_ms, written_ms));

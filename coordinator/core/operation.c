@@ -212,6 +212,17 @@ bool operation_binds_executor(const struct operation *op, site_id site)
     return false;
 }
 
+int64_t operation_fenced_ms(const struct operation *op)
+{
+    const struct step_run *off = operation_run(op, STEP_SWITCH_OFF, SITE_NONE);
+
+    if (off == NULL || off->attempt == 0 || op->certified_ms == 0)
+        return op->certified_ms;
+    if (!run_ended(off) || (op->promoted_ms != 0 && off->ended_ms > op->promoted_ms))
+        return op->promoted_ms;
+    return off->ended_ms > op->certified_ms ? off->ended_ms : op->certified_ms;
+}
+
 int64_t operation_closed_since(const struct operation *op)
 {
     const struct step_run *fence = operation_run(op, STEP_FENCE, SITE_NONE);

@@ -153,6 +153,8 @@ static inline bool operation_active(const struct operation *op)
 }
 /* It ended as `done` because another move began, with steps left open. */
 bool operation_gave_way(const struct operation *op);
+/* For people: when the fence was complete; 0: not yet. The end of the lease lets the standbys be severed, but a switch-off may take long after it. */
+int64_t operation_fenced_ms(const struct operation *op);
 /* A person has chosen its target: no other site is taken in its place. */
 static inline bool operation_by_hand(const struct operation *op)
 {

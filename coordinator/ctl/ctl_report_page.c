@@ -259,7 +259,7 @@ void ctl_report_phases(struct ctl_page *page, const char *heading, const struct 
     static const char *const headings[] = { "PHASE", "FROM", "TO", "TOOK", "SHORTER WITH" };
     char takeover[SENTENCE_MAX_BYTES], path[SENTENCE_MAX_BYTES];
     const char *called = is_kind(record, "failover")           ? "verdict"
-                         : phase_ms(record, "decision_ms") > 0 ? "outage"
+                         : phase_ms(record, "decision_ms") > 0 ? "noticed"
                                                                : "order";
     int64_t longest_ms = 0;
     const struct {

@@ -161,3 +161,17 @@ TEST(words_are_never_missing)
     for (int s = 0; s < STEP_COUNT; s++)
         assert_true(step_word((enum step)s)[0] != '\0');
 }
+
+TEST(the_fence_lasts_until_a_switch_off_that_was_tried_is_over)
+{
+    struct operation op = { .certified_ms = 1000, .run_count = 1, .runs = { { .step = STEP_SWITCH_OFF } } };
+
+    assert_int_equal(operation_fenced_ms(&op), 1000);
+    op.runs[0].attempt = 5;
+    assert_int_equal(operation_fenced_ms(&op), 0);
+    op.promoted_ms = 9000; /* on a person's word */
+    assert_int_equal(operation_fenced_ms(&op), 9000);
+    op.runs[0].state = RUN_DONE;
+    op.runs[0].ended_ms = 8000;
+    assert_int_equal(operation_fenced_ms(&op), 8000);
+}
