@@ -122,6 +122,7 @@ static bool may_be_a_paused_guest(const struct state *s, const struct service *s
 static bool proof_by_itself(const struct state *s, const struct service *svc, struct phrase *outlook)
 {
     bool runs = lease_runs(&svc->lease), promised = svc->lease.promises_ended_index == 0;
+    bool expiry_is_enough = svc->config.accept_vm_pause || partner_required(svc) || svc->partner.in_sync;
 
     if (!svc->lease.enforcement.enforcing)
         *outlook = phrase_of(PHRASE_PROOF_UNENFORCED, "");
@@ -130,7 +131,7 @@ static bool proof_by_itself(const struct state *s, const struct service *svc, st
     else if (!runs && !(promised && state_promiser_heard(s, svc) != 0))
         *outlook = phrase_of(promised ? PHRASE_PROOF_PROMISED : PHRASE_PROOF_WROTE, "");
     else {
-        *outlook = phrase_of(PHRASE_PROOF_SOON, "%" PRIu32, svc->lease.ttl_ms);
+        *outlook = phrase_of(expiry_is_enough ? PHRASE_PROOF_SOON : PHRASE_PROOF_OFF, "%" PRIu32, svc->lease.ttl_ms);
         return true;
     }
     return false;

@@ -109,7 +109,7 @@
     X(FACT_REARMED, "rearmed", EVENT_SERVICE, "{service}: automatic failover is on again: the check scores {score}, and the threshold is {threshold}") \
     X(FACT_BEHIND, "behind", EVENT_ALARM, "{service}: {site} was not seen to stream for {ms} ms while {primary} wrote: no failover to this standby until its node sees it stream") \
     X(FACT_MACHINE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} is off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
-    X(FACT_MACHINE_MAYBE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} may be off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
+    X(FACT_MACHINE_MAYBE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} may be off: operation {operation} tried to switch it off and was then aborted. Make sure that the machine is on") \
     X(FACT_OTHER_DIRECTORY, "other_directory", EVENT_ALARM, "{service}: the primary at {site} now runs in another data directory. Make sure that the previous server has stopped: no lease or fence will end its writes") \
     X(FACT_OLDER_COPY, "database", EVENT_ALARM, "{service}: the server at {site} now lacks writes that were acknowledged: if you intended this, every other site needs a new copy; if not, leave the other sites' servers alone: they may hold those writes") \
     X(FACT_STAND_IN, "stand_in", EVENT_ALARM, "{service}: {site} may have been promoted, under broken glass or in a move that the log lacks, so {primary} gets no lease until a person chooses between them") \
@@ -213,6 +213,7 @@
     X(PHRASE_WAIT_STANDBY, "wait_standby", "a standby to promote: {why}") \
     X(PHRASE_WAIT_PROOF, "wait_proof", "certainty that {site} takes no more writes: {outlook}[; fencing it failed: {detail}]") \
     X(PHRASE_PROOF_SOON, "proof_soon", "by itself within {ttl_ms}, when its lease has ended") \
+    X(PHRASE_PROOF_OFF, "proof_off", "by itself within {ttl_ms} if its own node closes it; else its machine must also be known to be off") \
     X(PHRASE_PROOF_UNENFORCED, "proof_unenforced", "its PostgreSQL does not enforce the lease, so waiting is not enough") \
     X(PHRASE_PROOF_PROMISED, "proof_promised", "it may still write without a leader, and no standby's coordd is in contact to rule that out") \
     X(PHRASE_PROOF_GUEST, "proof_guest", "it may be a paused guest that wakes and writes on, and the service has no accept_vm_pause") \

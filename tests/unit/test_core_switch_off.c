@@ -101,7 +101,7 @@ TEST_ON(the_person_hears_of_the_guest_while_its_lease_still_runs_out, struct cor
     assert_waits_for(k, "by itself within", "wait, or");
     core_app(k)->partner.in_sync = false;
     assert_accepted(core_heard(k, NODE_A, true), k);
-    assert_waits_for(k, "by itself within", "wait, or");
+    assert_waits_for(k, "if its own node closes it; else its machine must", "wait, or");
 }
 
 TEST_ON(the_machine_stays_on_while_it_may_serve_or_its_node_can_fence, struct core *k)
