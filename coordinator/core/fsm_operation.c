@@ -37,8 +37,8 @@ void fsm_archive(struct state *s, struct service *svc)
     if (op->state == OPERATION_ABORTED && op->kind == OPERATION_FAILOVER && op->drill == 0 && op->from < SITES_MAX)
         svc->views[op->from].aborted_ms = s->now_ms;
     chain_add(s, op);
-    event_add(s, FACT_OPERATION_ENDED, op->service, op->to, op->id, "%s\t%" PRId64, operation_state_word(op->state),
-              op->ended_ms - op->started_ms);
+    event_add(s, operation_gave_way(op) ? FACT_OPERATION_GAVE_WAY : FACT_OPERATION_ENDED, op->service, op->to, op->id,
+              "%s\t%" PRId64, operation_state_word(op->state), op->ended_ms - op->started_ms);
     stand_down_operation_ended(svc);
     fsm_drill_operation_ended(s, svc);
 }

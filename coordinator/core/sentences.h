@@ -69,6 +69,7 @@
     X(FACT_RECOVERED, "recovered", EVENT_ALARM, "generation {generation} begins with node {node} alone: a forced recovery by {who}: {reason}") \
     X(FACT_MEMBER_LOST, "member_lost", EVENT_NODE, "node {node} (id {id}) removed by the recovery: add it under a new id") \
     X(FACT_OPERATION_ENDED, "operation_ended", EVENT_OPERATION, "{service}: operation {operation} {state} after {ms} ms") \
+    X(FACT_OPERATION_GAVE_WAY, "operation_ended", EVENT_OPERATION, "{service}: operation {operation} {state} after {ms} ms: its open steps were given up for another move") \
     X(FACT_REVOKED, "revoked", EVENT_LEASE, "{service}: lease of {site} revoked, epoch {epoch}") \
     X(FACT_PROPOSED, "proposed", EVENT_ALARM, "{service}: failover from {from} to {site} is proposed: coordctl approve {operation} (or abort)") \
     X(FACT_OPERATION_STARTED, "operation_started", EVENT_OPERATION, "{service}: {kind} from {from} to {site} starts, by {who}: {reason}") \

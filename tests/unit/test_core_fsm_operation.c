@@ -526,6 +526,7 @@ TEST_ON(a_promotion_whose_target_died_is_given_up_only_by_force, struct core *k)
     assert_int_not_equal(core_operation(k)->id, first);
     assert_int_equal(core_operation(k)->from, B);
     assert_int_equal(k->state.incidents[0].id, first);
+    assert_true(core_event_says(k, EVENT_OPERATION, "given up for another move"));
     assert_int_equal(core_app(k)->lease.state, LEASE_REVOKED); /* B's: it needs its own proof */
     assert_false(core_proven(k));
     assert_accepted(core_expire(k), k);
