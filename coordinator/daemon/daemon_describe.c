@@ -170,8 +170,22 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
                  "its data_dir",
                  name, d->config->site);
     else if (guard->rejoiner != NULL && rejoiner_flaw(guard->rejoiner)[0] != '\0')
-        text_set(out, capacity_bytes, "the server of %s at %s could not follow %s", name, d->config->site,
-                 rejoiner_flaw(guard->rejoiner));
+        text_set(out, capacity_bytes, "the server of %s at %s could not follow %s (docs/runbook.md)", name,
+                 d->config->site, rejoiner_flaw(guard->rejoiner));
+}
+
+/* The trial of the logins passes such a site over while another is listed. NULL: `rejoin:` lists them all. */
+static const char *unlisted_host(const struct service_config *config, site_id own, const char *rejoin)
+{
+    char stream[2000];
+    struct error err;
+
+    for (const struct site_config *at = config->sites;
+         config->site_count > 2 && at < config->sites + config->site_count; at++)
+        if (at->site != own &&
+            pg_conninfo_follow(rejoin, at->host, NULL, at->port, NULL, stream, sizeof stream, &err) == STATUS_REFUSED)
+            return at->host;
+    return NULL;
 }
 
 /* What is wrong with this node or the server beside it, but would not hold a failover up by itself. */
@@ -183,6 +197,8 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
     site_id own = node_site(&d->node);
     bool is_primary = d->node.state->services[service].primary == own;
     const char *restart = prober_restart_flaw(d->prober, service);
+    const char *unlisted =
+        guard != NULL && guard->rejoiner != NULL ? unlisted_host(config, own, guard->local->rejoin) : NULL;
     char unlike[ERROR_TEXT_MAX];
 
     if (d->file.broken) /* the mistake may quote the file, which a viewer must not read */
@@ -216,6 +232,10 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
                  "after a move, the writes of %s may wait until you make the server at %s follow: give it `rejoin:` in "
                  "%s, and restart coordd",
                  name, d->config->site, d->config->allowed.file);
+    else if (unlisted != NULL)
+        text_set(out, capacity_bytes,
+                 "the server of %s at %s could not follow %s: add that host to rejoin: in %s, and restart coordd", name,
+                 d->config->site, unlisted, d->config->allowed.file);
     else if (d->remote_file[0] != '\0')
         text_set(out, capacity_bytes,
                  "%s would stop if the file server of %s were lost: keep that file on a local disk, and restart coordd",

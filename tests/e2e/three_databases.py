@@ -107,6 +107,13 @@ def a_stale_address_in_rejoin_is_told_and_a_server_that_is_away_is_not(stage: St
     stage.expect("at site-b could not follow" not in b.ctl_text("status"), "site-b does not blame its login for a server that is away")
 
 
+@scenario(suite="on-call", timing={"hold_down": "120s"}, **THREE)
+def a_site_that_rejoin_does_not_list_is_told_although_another_is_listed(stage: Stage) -> None:
+    lab, b = stage.lab, stage.lab.node("site-b")
+    restart_with(b, re.sub("rejoin: .*", f'rejoin: "host={lab.a.address} user=replicator"', b.config_text()))
+    lab.until(lambda: re.search("at site-b could not follow .*: add that host", lab.node("site-c").ctl_text("status")), 30, "a warning")
+
+
 @scenario(suite="on-call", **{**THREE, "rejoins": False})
 def a_sync_service_is_told_that_nobody_would_make_its_standbys_follow(stage: Stage) -> None:
     witness = stage.lab.node("site-c")
