@@ -49,7 +49,8 @@ static bool leaves_no_standby(const struct state *s, service_id service, site_id
     const struct service *svc = &s->services[service];
     node_id shut_out = 0;
 
-    if (svc->config.replication != REPLICATION_SYNC)
+    /* A server that its own node cannot reach either is stopped, and the gates say so. */
+    if (svc->config.replication != REPLICATION_SYNC || service_own_opinion(s, svc, to)->word == OPINION_FAILED)
         return false;
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;

@@ -146,8 +146,8 @@ static void say_aborted(struct following *f, const struct json_t *operation)
     say_time(f);
     ctl_print(f->ctl, "%s\n", aborted);
     if (ctl_is(operation, "kind", "switchover"))
-        ctl_print(f->ctl, "%s is still the primary; if it is lost: coordctl promote %s -s %s\n",
-                  ctl_word(operation, "from"), ctl_word(operation, "to"), ctl_word(operation, "service"));
+        ctl_print(f->ctl, "%s is still the primary; if it is lost, coordctl status %s names the site to promote\n",
+                  ctl_word(operation, "from"), ctl_word(operation, "service"));
 }
 
 /* A step that was never tried has not failed: a person may decline one with `once` or `approve`. */

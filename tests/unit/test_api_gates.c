@@ -2,6 +2,7 @@
 #include "core_fixture.h"
 
 #include "api/api_internal.h"
+#include "core/switchover.h"
 
 AROUND_EACH_TEST(core_setup, core_teardown);
 
@@ -41,4 +42,14 @@ TEST_ON(a_gate_that_was_never_asked_is_not_recorded_as_overridden, struct core *
 {
     assert_accepted(core_start_promotion(k, B, 1u << GATE_VM_PAUSE | 1u << GATE_READY), k);
     assert_int_equal(core_operation(k)->overrides, 1u << GATE_READY);
+}
+
+TEST_ON(a_stopped_target_is_not_taken_for_a_bad_network, struct core *k)
+{
+    assert_accepted(core_opinion(k, NODE_A, B, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    assert_false(switchover_target_refused(&k->state, APP, B, &(struct phrase){ 0 })); /* the API asks this first */
+    assert_refused(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
+    core_expect_reason(k, "gate standby");
 }

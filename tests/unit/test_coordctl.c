@@ -309,7 +309,9 @@ TEST(whoever_follows_an_operation_learns_why_it_was_aborted)
     follower = follower_begin("promote site-b", id);
     assert_int_equal(run("abort", id, "--reason", "not today"), 0);
     assert_int_equal(follower_end(follower), 1);
-    assert_says(out, ": not today\nsite-a is still the primary; if it is lost: coordctl promote site-b -s app\n");
+    assert_says(
+        out,
+        ": not today\nsite-a is still the primary; if it is lost, coordctl status app names the site to promote\n");
 }
 
 TEST(a_takeover_that_gives_way_to_a_move_has_failed)
