@@ -62,6 +62,7 @@ struct watched {
     operation_id awaited; /* the last operation that DNS had to follow */
     int64_t changed_us;   /* when one of the three above last changed */
     int64_t spread_us;    /* until then DNS may lag behind a move */
+    operation_id seen;    /* the last operation of any kind */
     uint8_t silent_looks;
     bool has_names;
     uv_timer_t timer;        /* of the next look */
@@ -304,6 +305,19 @@ static uint64_t pause_ms(const struct watched *w, const struct names_look *l, bo
 
 static void on_due(uv_timer_t *timer);
 
+/* Then no change is on its way to the authorities. */
+static bool dns_was_skipped(const struct service *svc)
+{
+    for (const struct step_run *run = svc->operation.runs; run < svc->operation.runs + svc->operation.run_count; run++)
+        for (unsigned i = 0; run->state == RUN_SKIPPED && i < svc->config.takeover_count; i++) {
+            const struct action *action = action_named(svc->config.takeover[i].action);
+
+            if (action != NULL && action->points_dns && text_equal(run->name, svc->config.takeover[i].name))
+                return true;
+        }
+    return false;
+}
+
 /* After the last name. */
 static void conclude(struct names_look *l)
 {
@@ -317,7 +331,7 @@ static void conclude(struct names_look *l)
         w->silent_looks = 0;
     else if (w->silent_looks < SILENT_LOOKS)
         w->silent_looks++;
-    l->view.astray = l->elsewhere && clock_now_us() >= w->spread_us;
+    l->view.astray = l->elsewhere && (clock_now_us() >= w->spread_us || dns_was_skipped(svc));
     l->view.wrong = l->long_ttl || w->silent_looks == SILENT_LOOKS || l->view.astray;
     w->view = l->view;
     if (w->view.wrong && !was_wrong)
@@ -421,6 +435,9 @@ void names_on_state(struct names *n)
         site_id primary = svc->present ? svc->primary : SITE_NONE;
         bool moved = service_awaits(svc, FOLLOWED_DNS) && svc->operation.id != w->awaited;
 
+        if (w->seen != svc->operation.id && w->look == NULL) /* a check drill must not find an answer of minutes ago */
+            begin_anew(w);
+        w->seen = svc->operation.id;
         if (w->primary == primary && w->config_version == svc->config_version && !moved)
             continue;
         w->config_version = svc->config_version;

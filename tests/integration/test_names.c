@@ -155,6 +155,26 @@ TEST(after_a_move_the_last_authority_decides_when_clients_follow)
     assert_string_equal(moved_how, NAME " is " NEW " at 2 of 2 authorities, ttl 5");
 }
 
+TEST(after_a_skipped_step_no_authority_is_given_time_to_follow)
+{
+    text_set(app()->config.takeover[1].name, NAME_MAX_BYTES, "dns");
+    move_to(B);
+    app()->operation.runs[app()->operation.run_count++] =
+        (struct step_run){ .step = STEP_TAKEOVER, .state = RUN_SKIPPED, .name = "dns" };
+    while (names_view(names, 0)->text[0] == '\0')
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    assert_true(names_view(names, 0)->astray);
+}
+
+TEST(a_new_operation_such_as_a_check_drill_looks_again)
+{
+    assert_false(look()->wrong);
+    publish(&knot, "198.51.100.7", 5);
+    app()->operation = (struct operation){ .id = 8, .kind = OPERATION_RUNBOOK, .state = OPERATION_WORKING };
+    names_on_state(names);
+    turn_until_wrong();
+}
+
 /* PROMOTE is applied, and names_on_state() comes only in a later turn of the loop. */
 TEST(a_look_for_the_old_address_does_not_say_that_clients_have_followed)
 {
