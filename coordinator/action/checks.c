@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "core/plan.h"
 #include "core/stand_down.h"
+#include "core/standby.h"
 #include "io/clock.h"
 #include "io/log.h"
 #include "node/runner.h"
@@ -32,7 +33,8 @@ struct checked {
     uint64_t steps_version;  /* of the configuration whose steps have all been checked */
     epoch_t epoch;
     int64_t ended_us, whole_ended_us;
-    bool settled; /* else some checks have left things out */
+    bool settled;  /* else some checks have left things out */
+    bool received; /* the server here streamed when the last round began */
     unsigned finding_count;
     struct finding *findings[PLACES_MAX]; /* owned; NULL: nothing is known to be wrong */
 };
@@ -62,12 +64,22 @@ static bool whole_is_due(const struct checks *c, const struct service *svc, serv
            clock_now_us() - last->whole_ended_us >= rest_ms * 1000;
 }
 
+static bool receives(const struct checks *c, const struct service *svc)
+{
+    site_id own = c->config.own(c->config.ctx);
+
+    return own != SITE_NONE && standby_receives(c->config.state(c->config.ctx), svc, own);
+}
+
 static bool is_due(const struct checks *c, const struct service *svc, service_id service)
 {
     const struct checked *last = &c->services[service];
 
-    return whole_is_due(c, svc, service) ||
-           (last->finding_count > 0 && (clock_now_us() - last->ended_us) / 1000 >= AGAIN_MS);
+    if (whole_is_due(c, svc, service))
+        return true;
+    /* After a switchover, the first round finds the old primary stopped for its rejoin. */
+    return last->finding_count > 0 &&
+           ((clock_now_us() - last->ended_us) / 1000 >= AGAIN_MS || (!last->received && receives(c, svc)));
 }
 
 static void forget(struct checked *last, unsigned place)
@@ -209,6 +221,7 @@ static void begin_service(struct checks *c, const struct state *s, service_id se
     c->whole = whole_is_due(c, svc, service);
     c->services[service].config_version = svc->config_version;
     c->services[service].epoch = svc->lease.epoch;
+    c->services[service].received = receives(c, svc);
     memset(a, 0, sizeof *a);
     a->step = STEP_TAKEOVER;
     a->runner = &c->runner;

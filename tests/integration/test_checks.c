@@ -206,6 +206,22 @@ TEST(only_the_checks_that_failed_are_repeated_before_the_next_whole_round)
     }
 }
 
+TEST(a_failed_check_is_repeated_when_the_server_here_streams_again)
+{
+    struct service *svc = add_service("app", RECEIVER_PAGERDUTY);
+
+    svc->config.site_count = svc->config.takeover_count = 1;
+    svc->config.takeover[0] = (struct takeover_step){ .name = "warm", .action = "http" };
+    await_lack("app: check of receiver chat");
+    applied.members[0] = (struct member){ .id = 1, .heard = true };
+    svc->views[0].executor = 1;
+    svc->views[0].opinions[0].streaming = true;
+    const unsigned before = failed_count;
+    for (unsigned turn = 0; turn < 10 && failed_count == before; turn++) /* a turn a second, so fewer than its 30 s */
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    assert_int_equal(failed_count, before + 1);
+}
+
 TEST(an_outage_does_not_clear_what_is_wrong_with_a_receiver)
 {
     struct service *svc = add_service("mistaken", RECEIVER_PAGERDUTY);
