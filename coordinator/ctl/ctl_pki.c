@@ -358,35 +358,43 @@ static void print_facts(const struct ctl *ctl, const char *path, const struct pk
         ctl_print(ctl, "  %srefused:%s    %s\n", ctl_color_on(ctl, CTL_RED), ctl_color_off(ctl), wrong);
 }
 
+/* Every certificate: an old authority that is left in a file is still trusted. False: one would be refused. */
+static bool show_file(const struct ctl *ctl, const char *path, int64_t now_s, struct json_t *list)
+{
+    struct error err = ERROR_NONE;
+    struct pki_facts facts;
+    struct json_t *o;
+    unsigned place = 0;
+    bool good = true;
+
+    for (; pki_read_at(path, place, &facts, &err) == STATUS_OK; place++) {
+        o = facts_json(path, &facts);
+        json_put_text(o, "refused", objection(&facts, now_s));
+        json_append(list, o);
+        good = good && objection(&facts, now_s) == NULL;
+        if (!ctl->json)
+            print_facts(ctl, path, &facts, now_s);
+    }
+    if (place > 0)
+        return good;
+    o = json_make_object();
+    json_put_text(o, "file", path);
+    json_put_text(o, "refused", err.text);
+    json_append(list, o);
+    if (!ctl->json)
+        (void)ctl_fail(ctl, err.status, NULL, "%s", err.text);
+    return false;
+}
+
 int ctl_pki_show(const struct ctl *ctl)
 {
     struct json_t *body = json_make_object(), *list = json_make_array();
     int64_t now_s = (int64_t)time(NULL);
     int exit_code = CTL_OK;
 
-    for (size_t i = 0; i < ctl->operand_count; i++) {
-        const char *path = ctl->operands[i];
-        struct error err = ERROR_NONE;
-        struct pki_facts facts;
-        struct json_t *o;
-
-        if (pki_read(path, &facts, &err) != STATUS_OK) {
+    for (size_t i = 0; i < ctl->operand_count; i++)
+        if (!show_file(ctl, ctl->operands[i], now_s, list))
             exit_code = CTL_FAILED;
-            o = json_make_object();
-            json_put_text(o, "file", path);
-            json_put_text(o, "refused", err.text);
-            if (!ctl->json)
-                (void)ctl_fail(ctl, err.status, NULL, "%s", err.text);
-        } else {
-            o = facts_json(path, &facts);
-            json_put_text(o, "refused", objection(&facts, now_s));
-            if (objection(&facts, now_s) != NULL)
-                exit_code = CTL_FAILED;
-            if (!ctl->json)
-                print_facts(ctl, path, &facts, now_s);
-        }
-        json_append(list, o);
-    }
     json_put(body, "certificates", list);
     if (ctl->json)
         ctl_print_json(ctl, body);

@@ -18,7 +18,7 @@
 #define PORT_FIX "is this the port of the key `api` in its node file (mostly 7401; 7400 is the nodes' own)? then: "
 #define CERTIFICATE_FIX                                                                                                \
     "coordctl pki show FILE says what a certificate is good for; a new one: coordctl pki client DIR NAME --role "      \
-    "operator"
+    "operator; after a change of the authority, your authority.crt and the node's must hold it"
 
 struct ctl_remote {
     char list[1024];

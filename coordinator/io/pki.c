@@ -38,13 +38,15 @@ static enum status openssl_failed(struct error *err, const char *what)
 static char no_passphrase[] = "";
 
 /* Reads the first certificate of the file, or with `certificate` NULL its first key. */
-static enum status read_pem(const char *path, X509 **certificate, EVP_PKEY **key, struct error *err)
+static enum status read_pem(const char *path, unsigned place, X509 **certificate, EVP_PKEY **key, struct error *err)
 {
     FILE *file = fopen(path, "re");
     bool found;
 
     if (file == NULL)
         return error_set(err, errno == ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED, "%s: %s", path, strerror(errno));
+    for (unsigned i = 0; i < place; i++)
+        X509_free(PEM_read_X509(file, NULL, NULL, no_passphrase));
     if (certificate != NULL)
         found = PEM_read_X509(file, certificate, NULL, no_passphrase) != NULL;
     else
@@ -312,9 +314,9 @@ enum status pki_issue(const char *authority_certificate, const char *authority_k
     ASSERT(request->uri != NULL || request->host_count > 0);
     status = check_request(request, err);
     if (status == STATUS_OK)
-        status = read_pem(authority_certificate, &issuer, NULL, err);
+        status = read_pem(authority_certificate, 0, &issuer, NULL, err);
     if (status == STATUS_OK)
-        status = read_pem(authority_key, NULL, &signer, err);
+        status = read_pem(authority_key, 0, NULL, &signer, err);
     if (status == STATUS_OK)
         status = judge_authority(authority_certificate, authority_key, issuer, signer, request->not_before_s, err);
     if (status == STATUS_OK) {
@@ -401,8 +403,13 @@ static void read_numbers(struct pki_facts *out, const X509 *certificate)
 
 enum status pki_read(const char *path, struct pki_facts *out, struct error *err)
 {
+    return pki_read_at(path, 0, out, err);
+}
+
+enum status pki_read_at(const char *path, unsigned place, struct pki_facts *out, struct error *err)
+{
     X509 *certificate = NULL;
-    enum status status = read_pem(path, &certificate, NULL, err);
+    enum status status = read_pem(path, place, &certificate, NULL, err);
 
     memset(out, 0, sizeof *out);
     if (status != STATUS_OK)

@@ -252,6 +252,26 @@ TEST(identities_of_others_are_counted_not_guessed)
     assert_says(program_out, "it names more than one identity");
 }
 
+TEST(every_authority_of_a_file_is_shown)
+{
+    char both[8000] = "";
+    FILE *file = fopen(at("both.crt"), "we");
+
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                                 "-subj", i == 0 ? "/CN=newer" : "/CN=older", "-keyout", at("one.key"), "-out",
+                                 at("one.crt")),
+                         0);
+        FILE *one = fopen(at("one.crt"), "re");
+        assert_int_equal(fwrite(both, fread(both, 1, sizeof both, one), 1, file), 1);
+        assert_int_equal(fclose(one), 0);
+    }
+    assert_int_equal(fclose(file), 0);
+    assert_int_equal(coordctl("pki", "show", at("both.crt")), 0);
+    assert_says(program_out, "newer");
+    assert_says(program_out, "older");
+}
+
 TEST(an_identity_that_no_node_knows_is_refused_and_steers_no_terminal)
 {
     struct pki_request odd = request_of("eve", "coord:admin:eve");
