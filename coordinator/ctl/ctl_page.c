@@ -61,7 +61,10 @@ static void put(FILE *out, const char *text, bool html)
 static void put_between(const struct ctl_page *page, const char *before, const char *text, const char *after)
 {
     ctl_print(page->ctl, "%s", before);
-    put(page->ctl->out, text, page->html);
+    if (page->ctl->color && !page->html) /* a terminal renders no Markdown */
+        ctl_print_clean(page->ctl->out, text);
+    else
+        put(page->ctl->out, text, page->html);
     ctl_print(page->ctl, "%s", after);
 }
 
