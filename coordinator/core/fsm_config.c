@@ -79,7 +79,8 @@ static const char *removal_refused(const struct state *s, const struct service *
 {
     if (lease_runs(&svc->lease) || (!svc->paused && svc->primary != SITE_NONE))
         return "it is in use but missing from the file: check its name for a typo. To remove it: pause it and all "
-               "others with that primary node, stop coordd there, and wait one ttl";
+               "others with that primary node, stop coordd there, and wait one ttl. If its database is to go on, first "
+               "read docs/changes.md";
     if (awaits_end_of_promises(s, svc))
         return "promises may still let its primary write: start coordd at a standby's site, wait one ttl, and apply "
                "again";
