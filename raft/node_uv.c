@@ -344,7 +344,7 @@ static enum status receipt_make(struct node_uv *n, struct error *err)
 static enum status watches_make(struct node_uv *n, struct error *err)
 {
     n->watch = loop_watch_create(LOOP_WATCH_PATIENCE_MS, on_fatal, n);
-    n->space = space_watch_create(n->config.loop, n->storage.raft_dir, on_fatal, n);
+    n->space = space_watch_create(n->config.loop, n->config.data_dir, n->storage.raft_dir, on_fatal, n);
     return n->watch != NULL ? STATUS_OK : error_set(err, STATUS_FAILED, "no thread can be started to watch the loop");
 }
 

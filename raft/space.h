@@ -2,6 +2,7 @@
 #ifndef COORD_RAFT_SPACE_H
 #define COORD_RAFT_SPACE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define SPACE_MIN_BYTES (128ull << 20)   /* no start below: three segments of 6 MiB, snapshots and room to act */
@@ -12,6 +13,8 @@ enum space_level { SPACE_ENOUGH, SPACE_LOW /* below the alarm */, SPACE_SHORT /*
 struct space {
     enum space_level level;
     uint64_t free_bytes; /* for programs without privileges */
+    bool
+        read_only; /* no file can be made in the data directory or in that of the log; files that are open still work */
 };
 
 #endif

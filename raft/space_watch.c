@@ -12,13 +12,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 struct space_watch {
     uv_timer_t timer;
     uv_work_t look;
     bool looking, closing;
     int failed_errno; /* the last look's, 0: it succeeded */
-    char directory[PATH_MAX];
+    char data_dir[PATH_MAX], directory[PATH_MAX];
     struct space last, found;
     int found_errno;
     void (*fatal)(void *ctx, const char *reason);
@@ -33,6 +34,7 @@ static void look(uv_work_t *request)
     struct space_watch *w = request->data;
     struct statvfs fs;
     w->found_errno = statvfs(w->directory, &fs) == 0 ? 0 : errno;
+    w->found.read_only = access(w->data_dir, W_OK | X_OK) != 0 || access(w->directory, W_OK | X_OK) != 0;
     if (w->found_errno != 0)
         return;
     w->found.free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
@@ -64,9 +66,7 @@ static void take(struct space_watch *w)
     else if (w->found_errno != 0 && news)
         log_event(LOG_LEVEL_WARNING, "disk_space_unknown", "directory=%s reason=%s", w->directory,
                   strerror(w->found_errno));
-    if (w->found_errno != 0)
-        return;
-    w->last = w->found;
+    w->last = w->found; /* a look that failed has left the earlier numbers there */
     if (w->last.level != before)
         say(w);
 }
@@ -98,11 +98,12 @@ static void on_timer(uv_timer_t *timer)
         w->looking = uv_queue_work(timer->loop, &w->look, look, on_looked) == 0;
 }
 
-struct space_watch *space_watch_create(uv_loop_t *loop, const char *directory,
+struct space_watch *space_watch_create(uv_loop_t *loop, const char *data_dir, const char *directory,
                                        void (*fatal)(void *ctx, const char *reason), void *ctx)
 {
     struct space_watch *w = memory_zeroed(sizeof *w);
     text_set(w->directory, sizeof w->directory, "%s", directory);
+    text_set(w->data_dir, sizeof w->data_dir, "%s", data_dir);
     w->timer.data = w->look.data = w;
     w->fatal = fatal;
     w->fatal_ctx = ctx;

@@ -11,11 +11,11 @@
 
 struct space_watch; /* opaque */
 
-/* Looks once, here: at a start the caller waits for the disk anyway. `directory` is copied. `fatal` is called when it no longer exists:
+/* Looks once, here: at a start the caller waits for the disk anyway. `directory` is the log's; both paths are copied. `fatal` is called when it no longer exists:
  * libraft would go on writing to its open files, and fail only in the next election, when the node is needed. */
-struct space_watch *space_watch_create(uv_loop_t *loop, const char *directory,
+struct space_watch *space_watch_create(uv_loop_t *loop, const char *data_dir, const char *directory,
                                        void (*fatal)(void *ctx, const char *reason), void *ctx);
-/* As it was at the last look that succeeded. */
+/* The free space is that of the last look that succeeded. */
 struct space space_watch_last(const struct space_watch *w);
 /* `closed` fires later, once; the object is freed then. */
 void space_watch_close(struct space_watch *w, void (*closed)(void *ctx), void *ctx);

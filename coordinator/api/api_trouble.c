@@ -45,6 +45,13 @@ struct api_judgement api_judge_disk(const struct api_node *node)
 {
     struct api_judgement out = { .health = API_OK };
 
+    if (node->space.read_only) {
+        api_say(&out, API_CRITICAL,
+                "coordd cannot make files in %s: it could neither vote nor prepare a standby's promotion",
+                node->data_dir);
+        api_way_out(&out, "make that directory and all in it writable for coordd's account");
+        return out;
+    }
     if (node->space.level == SPACE_ENOUGH)
         return out;
     api_say(&out, node->space.level == SPACE_SHORT ? API_CRITICAL : API_WARNING,
@@ -257,6 +264,8 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
     struct api_trouble remark = { .text = "" }, lost_writes = { .text = "" };
     /* Its open connections go on, but one that is reset in the disaster would be lost for good. */
     bool cannot_reconnect = node.distrusted != NULL || api_judge_certificates(&node).health == API_CRITICAL;
+    /* The log has its room reserved, and so works on. The file that a sever writes has none. */
+    bool cannot_write = api_judge_disk(&node).health == API_CRITICAL;
 
     memset(out, 0, sizeof *out);
     if (host.health == API_CRITICAL || node.distrusted != NULL) /* an old warning must not hide these */
@@ -269,7 +278,7 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
         if (!found.s->services[i].present)
             continue;
         now = api_promises_of(api, (service_id)i);
-        out->services[i] = found.services[i] || cannot_reconnect ||
+        out->services[i] = found.services[i] || cannot_reconnect || cannot_write ||
                            lag_matters(found.s, &found.s->services[i], &node) || now.trouble[0] != '\0';
         take(out, now.trouble);
         take(&remark, now.remark);

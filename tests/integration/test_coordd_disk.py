@@ -281,6 +281,18 @@ cluster:
         child.send_signal(signal.SIGTERM)
         self.assertEqual(child.wait(10), 0, log.read_text(encoding="utf-8"))
 
+    def test_a_directory_that_takes_no_new_file_is_told(self):
+        self.bootstrap()
+        _, log = self.start()
+        self.await_log(log, "event=started")
+        self.assertEqual(self.disk()["health"], "ok")
+        subprocess.run(["mount", "--bind", "-o", "ro", self.data, self.data], check=True)  # root ignores a chmod
+        self.addCleanup(subprocess.run, ["umount", "--lazy", self.data], check=True)
+        deadline = time.monotonic() + 20
+        while self.disk()["health"] == "ok" and time.monotonic() < deadline:
+            time.sleep(0.2)
+        self.assertIn(f"coordd cannot make files in {self.data}", self.status())
+
     def test_a_node_whose_log_is_deleted_under_it_ends(self):
         self.bootstrap()
         child, log = self.start()

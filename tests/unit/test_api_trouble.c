@@ -12,12 +12,12 @@ TEST(a_disk_is_judged_by_what_is_free)
         enum api_health health;
         const char *summary, *way_out;
     } rows[] = {
-        { { SPACE_ENOUGH, 256u << 20 }, API_OK, "", "" },
-        { { SPACE_LOW, 255u << 20 },
+        { { SPACE_ENOUGH, 256u << 20, false }, API_OK, "", "" },
+        { { SPACE_LOW, 255u << 20, false },
           API_WARNING,
           "255 MiB free on the disk of /d: a full disk ends this node",
           "make room there: at least 256 MiB" },
-        { { SPACE_SHORT, 3u << 20 },
+        { { SPACE_SHORT, 3u << 20, false },
           API_CRITICAL,
           "3 MiB free on the disk of /d: this node would not start again",
           "make room there: at least 256 MiB" },

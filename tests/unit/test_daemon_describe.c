@@ -356,6 +356,19 @@ TEST(other_nodes_are_told_what_is_critical_before_any_warning)
     assert_says(told.text, "would not start again");
 }
 
+TEST(a_disk_that_takes_no_new_file_is_a_warning_about_every_service)
+{
+    const struct space spaces[] = { { .level = SPACE_LOW }, { .level = SPACE_SHORT }, { .read_only = true } };
+    struct api_trouble told;
+
+    service_trouble = "";
+    for (unsigned i = 0; i < 3; i++) {
+        host = (struct api_node){ .space = spaces[i], .data_dir = "/d" };
+        tell_others(&told);
+        assert_int_equal(told.services[0], i > 0);
+    }
+}
+
 TEST(a_file_that_cannot_be_used_does_not_hide_a_missing_authority)
 {
     struct api_trouble told;
