@@ -309,7 +309,7 @@
     X(OBSTACLE_PAUSED, "replay_paused", "raise the setting that its log names and restart; if it names none, SELECT pg_wal_replay_resume()", "replay is paused, by hand or because a setting is lower than the primary's") \
     X(OBSTACLE_HOT_STANDBY, "hot_standby", "set hot_standby = on and restart PostgreSQL", "nobody can connect to promote it") \
     X(OBSTACLE_LOGIN, "no_login", "correct pg_hba.conf, pg_ident.conf or conninfo under local:", "PostgreSQL does not let coordd in") \
-    X(OBSTACLE_READ_ONLY, "read_only", "make the data directory, its pg_wal and postgresql.auto.conf writable", "it cannot be promoted read-only") \
+    X(OBSTACLE_READ_ONLY, "read_only", "make the data directory, its pg_wal, pg_control and postgresql.auto.conf writable", "it cannot be promoted read-only") \
     X(OBSTACLE_REJOINS, "rejoins", "wait, and only if its rejoin hangs, restart coordd", "it is being made a standby again") \
     X(OBSTACLE_STRANDED, "stranded", "see event=rejoin_failed in coordd's log", "it could not be made a standby again, and is tried again") \
     X(OBSTACLE_CLONE, "clone", "copy the primary's database over the server", "its server is a copy that was made for a drill") \

@@ -81,7 +81,7 @@ static const char *obstacle(void)
         return "recovery_target";
     if (GetRecoveryPauseState() == RECOVERY_PAUSED) /* also by settings that are lower than the primary's */
         return "replay_paused";
-    if (access(".", W_OK) != 0 || access(XLOGDIR, W_OK) != 0 ||
+    if (access(".", W_OK) != 0 || access(XLOGDIR, W_OK) != 0 || access(XLOG_CONTROL_FILE, R_OK | W_OK) != 0 ||
         (access(PG_AUTOCONF_FILENAME, R_OK | W_OK) != 0 && errno != ENOENT))
         return "read_only";
     /* Replay can go on in recycled files, but a promotion copies the last segment to a new one. */

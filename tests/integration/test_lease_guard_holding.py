@@ -204,7 +204,7 @@ class HoldingTest(unittest.TestCase):
         end = lsn(primary.sql("SELECT pg_current_wal_lsn()")[0][0])
         wait_until(lambda: self.holds(standby) >= end, "it is replayed")
         self.assertEqual(standby.status()["obstacle"], "none")
-        for name in ("postgresql.auto.conf", "pg_wal"):  # to end the receiver, and to begin a timeline
+        for name in ("postgresql.auto.conf", "pg_wal", "global/pg_control"):  # to end the receiver, to begin a timeline, and to record it
             for mode, obstacle in ((0o500, "read_only"), (0o700, "none")):
                 os.chmod(os.path.join(standby.data, name), mode)
                 wait_until(lambda: standby.status()["obstacle"] == obstacle, f"obstacle {obstacle}")
