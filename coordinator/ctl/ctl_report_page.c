@@ -117,8 +117,10 @@ static void say_lost(struct ctl_page *page, const struct json_t *record)
     int64_t bytes = ctl_number(record, "lost_bytes", -1), least_bytes = ctl_number(record, "lost_at_least_bytes", 0);
 
     if (bytes < 0 && ctl_lists(operation_of(record), "overrides", "standby"))
-        ctl_page_text(page, "Data lost: all that was written while %s was not the primary. No standby was promoted.",
-                      to);
+        ctl_page_text(page,
+                      "Data lost: what only %s had; how much is not known. %s was no standby: it keeps its own writes, "
+                      "and any that it took without a lease fall into the time above.",
+                      from, to);
     else if (bytes < 0 && least_bytes > 0)
         ctl_page_text(page, "Data lost: at least %s of WAL that %s lacks. How much more is not known.",
                       ctl_report_size(least_bytes).text, to);

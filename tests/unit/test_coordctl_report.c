@@ -167,7 +167,7 @@ TEST(the_loss_is_told_first)
     assert_int_equal(run("promote", "site-a", "--force=standby,ready", "--reason", "x", "--confirm", "app"), 0);
     assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
     assert_int_equal(run("report", id), 0);
-    assert_says(out, "Data lost: all that was written while site-a was not the primary. No standby was promoted.\n");
+    assert_says(out, "Data lost: what only site-b had; how much is not known. site-a was no standby: ");
     assert_says(out, "Gates that were overridden: standby ready\n");
 }
 
