@@ -280,6 +280,9 @@ static void obstacle_changed(struct state *s, const struct command_opinion *in, 
     if ((now == OBSTACLE_OPEN || now == OBSTACLE_GLASS_FILE) && in->node == svc->lease.holder &&
         in->site == svc->lease.site)
         fsm_glass_broken(s, svc);
+    /* The primary's own glass is told by an alarm and by status. These events would advise to copy the server away, and then call it mended. */
+    if (in->site == svc->primary && (now == OBSTACLE_OPEN || (before == OBSTACLE_OPEN && now == OBSTACLE_NONE)))
+        return;
     if (in->node != svc->views[in->site].executor)
         return; /* the event would name the site, whose server is another */
     if (now == OBSTACLE_UNKNOWN || (now == OBSTACLE_NONE && before == OBSTACLE_UNKNOWN))

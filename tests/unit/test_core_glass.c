@@ -61,3 +61,15 @@ TEST_ON(a_report_of_an_old_setting_confesses_nothing, struct core *k)
     assert_refused(core_apply(k), k);
     assert_true(core_proven(k));
 }
+
+TEST_ON(the_primarys_own_glass_is_an_alarm_with_no_advice_to_stop_it_and_no_all_clear, struct core *k)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        struct opinion seen = { .word = OPINION_UP, .obstacle = i == 0 ? OBSTACLE_OPEN : OBSTACLE_NONE };
+
+        core_command(k, COMMAND_OPINION)->opinion =
+            (struct command_opinion){ NODE_A, k->state.config_version, APP, A, seen, false, 0 };
+        assert_accepted(core_apply(k), k);
+        assert_int_equal(event_get(&k->state, k->state.events.last_number)->fact, FACT_GLASS_BROKEN);
+    }
+}
