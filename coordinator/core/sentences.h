@@ -169,6 +169,7 @@
     X(PHRASE_NOT_PROMOTED, "not_promoted", "the primary is not promoted yet") \
     X(PHRASE_HOLDER_SILENT, "holder_silent", "the node beside the primary is not in contact") \
     X(PHRASE_HOLDER_SEES_NO_WRITE, "holder_sees_no_write", "the node beside the primary does not see it write") \
+    X(PHRASE_TARGET_STOPPED, "target_stopped", "start PostgreSQL at {site}: its own node cannot connect to it either") \
     X(PHRASE_NONE_WOULD_FOLLOW, "none_would_follow", "{site} would take no writes without a standby, and {node} cannot connect to PostgreSQL there: mend the network, or set replication: sync_degradable") \
     X(PHRASE_LEAVE_DUE, "leave_due", "`on_leave` has yet to run: wait a minute, or coordctl run {runbook} --site {site} -s {service}") \
     X(PHRASE_LEAVE_OWED, "leave_owed", "`on_leave` has yet to run: coordctl run {runbook} --site {site} -s {service}") \

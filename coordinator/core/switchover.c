@@ -49,8 +49,7 @@ static bool leaves_no_standby(const struct state *s, service_id service, site_id
     const struct service *svc = &s->services[service];
     node_id shut_out = 0;
 
-    /* A server that its own node cannot reach either is stopped, and the gates say so. */
-    if (svc->config.replication != REPLICATION_SYNC || service_own_opinion(s, svc, to)->word == OPINION_FAILED)
+    if (svc->config.replication != REPLICATION_SYNC)
         return false;
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
@@ -61,7 +60,9 @@ static bool leaves_no_standby(const struct state *s, service_id service, site_id
         if (!opinion_shut_out(service_opinion(s, svc, to, shut_out)))
             return false;
     }
-    if (shut_out != 0)
+    if (shut_out != 0 && service_own_opinion(s, svc, to)->word == OPINION_FAILED) /* then the network is not to blame */
+        *why = phrase_of(PHRASE_TARGET_STOPPED, "%s", state_site_name(s, to));
+    else if (shut_out != 0)
         *why = phrase_of(PHRASE_NONE_WOULD_FOLLOW, "%s\t%s", state_site_name(s, to), state_node_name(s, shut_out));
     return shut_out != 0;
 }

@@ -46,10 +46,13 @@ TEST_ON(a_gate_that_was_never_asked_is_not_recorded_as_overridden, struct core *
 
 TEST_ON(a_stopped_target_is_not_taken_for_a_bad_network, struct core *k)
 {
+    struct phrase why;
+
     assert_accepted(core_opinion(k, NODE_A, B, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     core_app(k)->config.replication = REPLICATION_SYNC;
-    assert_false(switchover_target_refused(&k->state, APP, B, &(struct phrase){ 0 })); /* the API asks this first */
+    assert_true(switchover_target_refused(&k->state, APP, B, &why)); /* the API asks this first */
+    assert_says(phrase_say(why).text, "start PostgreSQL at site-b");
     assert_refused(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
     core_expect_reason(k, "gate standby");
 }
