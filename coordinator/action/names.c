@@ -308,13 +308,12 @@ static void on_due(uv_timer_t *timer);
 /* Then no change is on its way to the authorities. */
 static bool dns_was_skipped(const struct service *svc)
 {
-    for (const struct step_run *run = svc->operation.runs; run < svc->operation.runs + svc->operation.run_count; run++)
-        for (unsigned i = 0; run->state == RUN_SKIPPED && i < svc->config.takeover_count; i++) {
-            const struct action *action = action_named(svc->config.takeover[i].action);
+    const struct operation *op = &svc->operation;
 
-            if (action != NULL && action->points_dns && text_equal(run->name, svc->config.takeover[i].name))
-                return true;
-        }
+    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
+        if (run->step == STEP_TAKEOVER && run->state == RUN_SKIPPED &&
+            service_config_step(&svc->config, run->takeover)->points_dns)
+            return true;
     return false;
 }
 

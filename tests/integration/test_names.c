@@ -157,10 +157,10 @@ TEST(after_a_move_the_last_authority_decides_when_clients_follow)
 
 TEST(after_a_skipped_step_no_authority_is_given_time_to_follow)
 {
-    text_set(app()->config.takeover[1].name, NAME_MAX_BYTES, "dns");
+    app()->config.takeover[1].points_dns = true;
     move_to(B);
     app()->operation.runs[app()->operation.run_count++] =
-        (struct step_run){ .step = STEP_TAKEOVER, .state = RUN_SKIPPED, .name = "dns" };
+        (struct step_run){ .step = STEP_TAKEOVER, .state = RUN_SKIPPED, .takeover = 1 };
     while (names_view(names, 0)->text[0] == '\0')
         (void)uv_run(&loop, UV_RUN_ONCE);
     assert_true(names_view(names, 0)->astray);
@@ -172,6 +172,8 @@ TEST(a_new_operation_such_as_a_check_drill_looks_again)
     publish(&knot, "198.51.100.7", 5);
     app()->operation = (struct operation){ .id = 8, .kind = OPERATION_RUNBOOK, .state = OPERATION_WORKING };
     names_on_state(names);
+    (void)uv_run(&loop, UV_RUN_NOWAIT);             /* begins the look */
+    assert_true(uv_backend_timeout(&loop) < 60000); /* or it would only come after the rest of five minutes */
     turn_until_wrong();
 }
 
