@@ -141,14 +141,9 @@ static bool signature_ok(struct rfc2136 *r, const struct dns_reply *reply)
     case TSIG_VERIFIED:
         return true;
     case TSIG_BADKEY:
-        if (r->server > 0) { /* the fault to mend is that of the first server */
-            error_set(err, STATUS_FAILED,
-                      "DNS server %s does not know key '%s' (BADKEY), which only a secondary need not", server,
-                      TEXT_SHORT(r->key.name, 60));
-            break;
-        }
         error_set(err, STATUS_FAILED,
-                  "DNS server %s does not accept key '%s' (BADKEY): define it there with hmac-sha256, and let it "
+                  "DNS server %s does not accept key '%s' (BADKEY): unless it is a secondary, define it there with "
+                  "hmac-sha256, and let it "
                   "change %s and " SENTINEL_LABEL "%s",
                   server, TEXT_SHORT(r->key.name, 60), TEXT_SHORT(r->name, 60), r->name);
         break;

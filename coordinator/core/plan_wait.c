@@ -122,7 +122,7 @@ static bool may_be_a_paused_guest(const struct state *s, const struct service *s
 static bool proof_by_itself(const struct state *s, const struct service *svc, struct phrase *outlook)
 {
     bool runs = lease_runs(&svc->lease), promised = svc->lease.promises_ended_index == 0;
-    bool expiry_is_enough = svc->config.accept_vm_pause || partner_required(svc) || svc->partner.in_sync;
+    bool expiry_is_enough = svc->config.accept_vm_pause || partner_required(svc);
 
     if (!svc->lease.enforcement.enforcing)
         *outlook = phrase_of(PHRASE_PROOF_UNENFORCED, "");
