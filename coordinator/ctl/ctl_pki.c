@@ -375,7 +375,7 @@ static bool show_file(const struct ctl *ctl, const char *path, int64_t now_s, st
         if (!ctl->json)
             print_facts(ctl, path, &facts, now_s);
     }
-    if (place > 0)
+    if (place > 0 && err.status == STATUS_NOT_FOUND)
         return good;
     o = json_make_object();
     json_put_text(o, "file", path);

@@ -37,11 +37,11 @@ static enum status openssl_failed(struct error *err, const char *what)
 /* An encrypted key is not asked for its passphrase: the terminal belongs to coordctl's own questions. */
 static char no_passphrase[] = "";
 
-/* Reads the first certificate of the file, or with `certificate` NULL its first key. */
+/* Reads the certificate at `place` of the file, or with `certificate` NULL its first key. */
 static enum status read_pem(const char *path, unsigned place, X509 **certificate, EVP_PKEY **key, struct error *err)
 {
     FILE *file = fopen(path, "re");
-    bool found;
+    bool found, at_end;
 
     if (file == NULL)
         return error_set(err, errno == ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED, "%s: %s", path, strerror(errno));
@@ -51,10 +51,14 @@ static enum status read_pem(const char *path, unsigned place, X509 **certificate
         found = PEM_read_X509(file, certificate, NULL, no_passphrase) != NULL;
     else
         found = PEM_read_PrivateKey(file, key, NULL, no_passphrase) != NULL;
+    at_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
     (void)fclose(file); /* read only: nothing can be lost */
     ERR_clear_error();
     if (found)
         return STATUS_OK;
+    if (place > 0)
+        return error_set(err, at_end ? STATUS_NOT_FOUND : STATUS_INVALID, "%s: certificate %u is %s", path, place + 1,
+                         at_end ? "not there" : "damaged: make the file anew");
     return error_set(err, STATUS_INVALID, "%s: holds no %s", path,
                      certificate != NULL ? "certificate in PEM format"
                                          : "private key in PEM format without a passphrase");

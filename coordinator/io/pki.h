@@ -45,7 +45,7 @@ struct pki_facts {
 
 /* The first certificate of a PEM file. NOT_FOUND, FAILED: it cannot be read; INVALID: it holds no certificate. */
 enum status pki_read(const char *path, struct pki_facts *out, struct error *err);
-/* Likewise the one at `place`, counted from 0. */
+/* Likewise the one at `place`, counted from 0. NOT_FOUND also: the file holds fewer. */
 enum status pki_read_at(const char *path, unsigned place, struct pki_facts *out, struct error *err);
 
 #endif

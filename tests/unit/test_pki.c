@@ -270,6 +270,9 @@ TEST(every_authority_of_a_file_is_shown)
     assert_int_equal(coordctl("pki", "show", at("both.crt")), 0);
     assert_says(program_out, "newer");
     assert_says(program_out, "older");
+    file = fopen(at("both.crt"), "ae");
+    assert_true(fputs("-----BEGIN CERTIFICATE-----\nMIIB\n", file) >= 0 && fclose(file) == 0);
+    assert_int_equal(coordctl("pki", "show", at("both.crt")), 1);
 }
 
 TEST(an_identity_that_no_node_knows_is_refused_and_steers_no_terminal)
