@@ -13,8 +13,7 @@ enum space_level { SPACE_ENOUGH, SPACE_LOW /* below the alarm */, SPACE_SHORT /*
 struct space {
     enum space_level level;
     uint64_t free_bytes; /* for programs without privileges */
-    bool
-        read_only; /* no file can be made in the data directory or in that of the log; files that are open still work */
+    bool read_only;      /* the data directory or that of the log takes no new file */
 };
 
 #endif

@@ -62,7 +62,7 @@ static void take(struct space_watch *w)
     bool news = w->found_errno != w->failed_errno;
     w->failed_errno = w->found_errno;
     if (w->found_errno == ENOENT && !w->closing)
-        w->fatal(w->fatal_ctx, "the Raft log was deleted, moved or unmounted while coordd ran");
+        w->fatal(w->fatal_ctx, "the Raft log was deleted, moved or unmounted while coordd ran: see docs/disk.md");
     else if (w->found_errno != 0 && news)
         log_event(LOG_LEVEL_WARNING, "disk_space_unknown", "directory=%s reason=%s", w->directory,
                   strerror(w->found_errno));

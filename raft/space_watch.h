@@ -11,7 +11,7 @@
 
 struct space_watch; /* opaque */
 
-/* Looks once, here: at a start the caller waits for the disk anyway. `directory` is the log's; both paths are copied. `fatal` is called when it no longer exists:
+/* Looks once, here: at a start the caller waits for the disk anyway. `directory` is the log's; both paths are copied. `fatal` is called when the log's is gone:
  * libraft would go on writing to its open files, and fail only in the next election, when the node is needed. */
 struct space_watch *space_watch_create(uv_loop_t *loop, const char *data_dir, const char *directory,
                                        void (*fatal)(void *ctx, const char *reason), void *ctx);

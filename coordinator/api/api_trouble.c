@@ -47,8 +47,7 @@ struct api_judgement api_judge_disk(const struct api_node *node)
 
     if (node->space.read_only) {
         api_say(&out, API_CRITICAL,
-                "coordd cannot make files in %s: it could neither vote nor prepare a standby's promotion",
-                node->data_dir);
+                "coordd cannot make files in %s: a vote, or the promotion of a standby here, may fail", node->data_dir);
         api_way_out(&out, "make that directory and all in it writable for coordd's account");
         return out;
     }
