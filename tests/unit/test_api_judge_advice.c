@@ -210,6 +210,12 @@ TEST_ON(replacing_the_holder_beside_a_healthy_server_starts_no_failover, struct 
         *old = added;
         assert_int_not_equal(gates_check(&k->state, APP, B, OPERATION_FAILOVER, 0, k->now_ms) & 1u << GATE_EVIDENCE, 0);
     }
+    assert_says(judge(k)->summary, "in place of the removed one");
+    assert_says(judge(k)->way_out, "read the log of the new coordd at site-a; or coordctl promote site-b");
+    for (unsigned i = 0; i < NODES_MAX; i++) /* if the server stops answering, too, the failover is free */
+        core_app(k)->views[A].opinions[i].word = OPINION_FAILED;
+    assert_int_equal(gates_check(&k->state, APP, B, OPERATION_FAILOVER, 0, k->now_ms) & 1u << GATE_EVIDENCE, 0);
+    core_app(k)->views[A].opinions[1].word = OPINION_UP;
     core_app(k)->lease.holder = added.id;
     assert_int_equal(gates_check(&k->state, APP, B, OPERATION_FAILOVER, 0, k->now_ms) & 1u << GATE_EVIDENCE, 0);
 }

@@ -121,6 +121,24 @@ TEST_ON(the_first_report_that_a_node_keeps_has_an_empty_previous, struct core *k
     json_free(record);
 }
 
+TEST_ON(a_report_counts_the_switch_off_as_the_fence, struct core *k)
+{
+    struct api api = { .hooks = hooks };
+    struct operation *op = core_operation(k);
+    struct json_t *record;
+
+    api.hooks.ctx = k;
+    core_begin_failover(k);
+    op->runs[op->run_count++] = (struct step_run){
+        .step = STEP_SWITCH_OFF, .state = RUN_DONE, .attempt = 1, .ended_ms = op->started_ms + 8000
+    };
+    op->promoted_ms = op->started_ms + 9000;
+    record = api_report(&api, op->id, "");
+    assert_int_equal(json_look_int(json_look(record, "phases"), "fence_ms", -1), 8000);
+    assert_int_equal(json_look_int(json_look(record, "phases"), "choice_ms", -1), 1000);
+    json_free(record);
+}
+
 TEST_ON(the_report_of_a_service_that_has_waited_says_that_its_first_events_are_gone, struct core *k)
 {
     struct api api = { .hooks = hooks };

@@ -243,6 +243,9 @@ TEST_ON(the_old_opinion_of_a_node_that_is_back_withdraws_no_proposal, struct cor
     assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DEGRADED);
     assert_false(leader_proposes(k, COMMAND_OPERATION_ABORT));
     assert_int_equal(core_operation(k)->state, OPERATION_PROPOSED);
+    core_app(k)->views[A].opinions[0].kinds_up =
+        1u << KIND_DATABASE; /* a login, though the closed guard refuses the canary */
+    assert_true(leader_proposes(k, COMMAND_OPERATION_ABORT));
 }
 
 /* --- carrying an operation on --- */
