@@ -183,7 +183,8 @@ int main(int argc, char **argv)
     int code;
 
     (void)signal(SIGPIPE, SIG_IGN);
-    ctl.color = isatty(STDOUT_FILENO) == 1 && getenv("NO_COLOR") == NULL;
+    ctl.terminal = isatty(STDOUT_FILENO) == 1;
+    ctl.color = ctl.terminal && getenv("NO_COLOR") == NULL;
     ctl.interactive = isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1;
     if (argc > 1 && strcmp(argv[1], "complete") == 0)
         return complete(&ctl, argc - 1, argv + 1);

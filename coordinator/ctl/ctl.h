@@ -63,7 +63,8 @@ struct ctl {
     const char *operands[CTL_OPERANDS_MAX]; /* behind the second word; their number fits the command */
     size_t operand_count;
     FILE *out, *err;
-    bool color, interactive; /* out is a terminal; so are standard input and err */
+    bool terminal, color; /* out is one; and NO_COLOR is not set */
+    bool interactive;     /* standard input and err are terminals */
 };
 
 /* ---- ctl_call.c: the request and the error that came of it ---- */

@@ -61,7 +61,7 @@ static void put(FILE *out, const char *text, bool html)
 static void put_between(const struct ctl_page *page, const char *before, const char *text, const char *after)
 {
     ctl_print(page->ctl, "%s", before);
-    if (page->ctl->color && !page->html) /* a terminal renders no Markdown */
+    if (page->ctl->terminal && !page->html) /* a terminal renders no Markdown */
         ctl_print_clean(page->ctl->out, text);
     else
         put(page->ctl->out, text, page->html);

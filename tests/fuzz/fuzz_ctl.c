@@ -209,6 +209,7 @@ static void type(const struct line *line, uint8_t options)
                         .confirm = "app",
                         .timeout_ms = 10000,
                         .json = (options & 1) != 0,
+                        .terminal = (options & 2) != 0,
                         .color = (options & 2) != 0,
                         .follow = (options & 4) != 0,
                         .no_wait = (options & 8) != 0,

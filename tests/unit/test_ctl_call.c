@@ -1,6 +1,7 @@
 /* How long coordctl repeats a request. The node and the clock are the test's own, so no time passes. */
 #include "base/text.h"
 #include "ctl/ctl.h"
+#include "ctl/ctl_page.h"
 #include "io/http_call.h"
 #include "tests/test.h"
 
@@ -276,4 +277,16 @@ TEST(the_patience_begins_when_the_leader_is_lost)
     assert_int_equal(apply_with_a_leader_from(13 * SECOND_US), CTL_OK);
     assert_int_equal(apply_with_a_leader_from(15 * SECOND_US), CTL_TIMED_OUT); /* it may have been done */
     assert_int_equal(now_us, 14 * SECOND_US);
+}
+
+TEST(a_terminal_shows_no_entities_also_without_colors)
+{
+    for (int terminal = 0; terminal < 2; terminal++) {
+        char text[64] = "";
+        const struct ctl ctl = { .out = fmemopen(text, sizeof text, "w"), .terminal = terminal == 1 };
+
+        ctl_page_text(&(struct ctl_page){ .ctl = &ctl }, "<you>");
+        assert_int_equal(fclose(ctl.out), 0);
+        assert_string_equal(text, ctl.terminal ? "\n<you>\n" : "\n&lt;you&gt;\n");
+    }
 }
