@@ -564,7 +564,9 @@ int daemon_run(const struct node_config *config, const char *config_path, const 
     struct error err = ERROR_NONE;
     int code;
 
-    d->file = (struct node_file){ .loop = &d->loop, .path = config_path };
+    d->file = (struct node_file){
+        .loop = &d->loop, .path = config_path, .supervisor = supervise_path, .socket = config->socket
+    };
     daemon_find_remote_files(d);
     init_handles(d);
     d->resolver = resolver_create(&d->loop, NULL, &err); /* the nodes look each other up with it, too */

@@ -120,7 +120,7 @@ static bool glass_comes_first(const struct daemon *d, const struct daemon_guard 
     return guard->silent[0] == '\0' && service_own_opinion(s, &s->services[service], own)->role != ROLE_STANDBY;
 }
 
-/* The first of: broken glass, a site that this node cannot probe, and what is wrong with the server beside it. */
+/* The first of: broken glass, a site that this node cannot probe, a missing supervisor, and what is wrong with the server beside it. */
 static void describe_trouble(struct daemon *d, service_id service, char *out, size_t capacity_bytes)
 {
     const char *name = d->node.state->services[service].config.name;
@@ -141,6 +141,14 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
                      state_site_name(d->node.state, (site_id)site), why);
             return;
         }
+    }
+    if (d->file.lacks_supervisor &&
+        service_config_site(&d->node.state->services[service].config, node_site(&d->node)) != NULL) {
+        text_set(out, capacity_bytes,
+                 "%s can start no program for %s, such as a fence agent or a step: install coord-supervise beside "
+                 "coordd again",
+                 daemon_name(d), name);
+        return;
     }
     if (guard == NULL)
         return;
@@ -236,6 +244,9 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
         text_set(out, capacity_bytes,
                  "the server of %s at %s could not follow %s: add that host to rejoin: in %s, and restart coordd", name,
                  d->config->site, unlisted, d->config->allowed.file);
+    else if (d->file.lacks_socket)
+        text_set(out, capacity_bytes, "coordctl does not work at %s, since %s was deleted: restart coordd there",
+                 daemon_name(d), d->config->socket);
     else if (d->remote_file[0] != '\0')
         text_set(out, capacity_bytes,
                  "%s would stop if the file server of %s were lost: keep that file on a local disk, and restart coordd",

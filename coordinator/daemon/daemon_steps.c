@@ -1,6 +1,7 @@
 /* What the steps may ask of the node while they run (struct step_env). */
 #include "daemon/daemon.h"
 
+#include "base/text.h"
 #include "core/partner.h"
 #include "core/plan.h"
 #include "core/switchover.h"
@@ -63,7 +64,12 @@ static struct child *rejoin_trial(void *ctx, struct attempt *a, const struct sit
 
 static void host_finding(void *ctx, const char *service, char *out, size_t capacity_bytes)
 {
-    api_host_finding(((struct daemon *)ctx)->api, service, out, capacity_bytes);
+    const struct daemon *d = ctx;
+
+    if (d->file.lacks_supervisor)
+        text_set(out, capacity_bytes, "no program can be started: install coord-supervise beside coordd again");
+    else
+        api_host_finding(d->api, service, out, capacity_bytes);
 }
 
 static bool dns_is_checked(void *ctx, service_id service)

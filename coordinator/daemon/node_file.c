@@ -3,6 +3,7 @@
 #include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/memory.h"
@@ -17,6 +18,8 @@ static void look(uv_work_t *work)
     struct stat now = { 0 };
     bool unread = strstr(file->err.text, "cannot be read") != NULL; /* the cause may lie outside the file */
 
+    file->found_supervisor = access(file->supervisor, X_OK) == 0;
+    file->found_socket = access(file->socket, F_OK) == 0;
     if (stat(file->path, &now) == 0 && !unread && disk_file_same(&now, &file->seen))
         return;
     config = memory_zeroed(sizeof *config);
@@ -46,6 +49,8 @@ static void on_looked(uv_work_t *work, int status)
         file->broken = false; /* so that the mistake is logged, too */
     file->hung = false;
     note(file, file->err.status != STATUS_OK ? file->err.text : NULL);
+    file->lacks_supervisor = !file->found_supervisor;
+    file->lacks_socket = !file->found_socket;
     file->looking = false;
 }
 

@@ -297,3 +297,21 @@ def a_node_whose_file_hangs_still_ends_on_sigterm(stage: Stage) -> None:
         program.communicate(timeout=10)
     stage.expect(node.exit_code(15) == 0, "it has ended in order")
     node.start()
+
+
+@scenario(suite="on-call")
+def a_deleted_supervisor_or_socket_is_told_at_another_node(stage: Stage) -> None:
+    lab, node = stage.lab, stage.lab.node("site-b")
+    supervisor = node.programs / "coord-supervise"
+
+    def await_status(text: str, stands: bool = True) -> None:
+        lab.until(lambda: (text in lab.node("site-c").ctl_text("status")) == stands, 40, f"status {'with' if stands else 'without'} {text!r}")
+
+    supervisor.rename(supervisor.with_name("away"))
+    await_status("b1 can start no program for app")
+    await_status("a failover may not work")
+    stage.expect("install coord-supervise" in stage.ctl_refused("site-c", "drill", "start", "app", "--mode", "check"), "a check finds it")
+    supervisor.with_name("away").rename(supervisor)
+    await_status("can start no program", stands=False)
+    node.socket.unlink()
+    await_status(f"coordctl does not work at b1, since {node.socket} was deleted")

@@ -55,7 +55,7 @@ static int setup(void **state)
     text_set(p->path, sizeof p->path, "/tmp/coord-node-file-XXXXXX");
     assert_int_equal(close(mkstemp(p->path)), 0);
     assert_int_equal(uv_loop_init(&p->loop), 0);
-    p->file = (struct node_file){ .loop = &p->loop, .path = p->path };
+    p->file = (struct node_file){ .loop = &p->loop, .path = p->path, .supervisor = "/bin/sh", .socket = "/" };
     log_set_sink(on_line, p);
     write_sample_and(p, "");
     *state = p;
