@@ -177,6 +177,8 @@ bool api_judge_standby_names(const struct api_promises *promises, struct api_jud
 void api_judge_probes(const struct state *s, service_id service, int64_t now_ms, struct api_judgement *out);
 /* Adds a hint to a bad judgement: the executor finds no guard at a server that runs, and another node of that site lists the service too. */
 void api_judge_executors(const struct state *s, const struct service *svc, struct api_judgement *out);
+/* Likewise: a server is no standby, and its node has no path to the primary, so all other advice for that server would fail. */
+void api_judge_rejoins(const struct state *s, const struct service *svc, struct api_judgement *out);
 /* `out` says that one standby is ready. Makes it a warning when another has stopped receiving: that one may be ahead on another history (docs/decisions/0071). */
 void api_judge_other_standbys(const struct state *s, const struct service *svc, int64_t now_ms,
                               struct api_judgement *out);

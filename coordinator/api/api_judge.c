@@ -306,7 +306,8 @@ static void judge_closed(const char *primary, const struct api_promises *promise
 {
     bool asked = promises->nodes[0] != '\0';
 
-    api_say(out, API_CRITICAL, "primary %s has stopped writing, for %" PRId64 " s: ", primary, promises->ms / 1000);
+    api_say(out, API_CRITICAL, "primary %s has stopped writing (last renewal %" PRId64 " s ago): ", primary,
+            promises->ms / 1000);
     if (!asked && !promises->leaderless) {
         text_add(out->summary, sizeof out->summary, "its lease was not renewed");
         api_way_out(out, "look for lease_overdue in the log of coordd at that site (journalctl -u coordd)");
@@ -321,8 +322,10 @@ static void judge_closed(const char *primary, const struct api_promises *promise
         text_add(out->summary, sizeof out->summary,
                  "no leader answers, and it asks for no promises, as after a restart");
     api_way_out(out, "start coordinators until a majority runs: %s; %s", promises->missing,
-                promises->finds_stand_in ? "do not break the glass here: that would make two primaries"
-                                         : "if none can be started: docs/lease_guard.md, Breaking the glass");
+                promises->finds_stand_in
+                    ? "do not break the glass here: that would make two primaries"
+                    : "if they run, this site is cut off and they may take over: mend the network; only if none runs "
+                      "or can be started: docs/lease_guard.md, Breaking the glass");
 }
 
 /* Without a leader, this node's state is as old as the last entry, so what the node itself observes comes first. */
@@ -558,6 +561,7 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
     if (out->health == API_OK)
         api_judge_links(s, &promises->links, s->services[service].primary, out);
     api_judge_executors(s, &s->services[service], out);
+    api_judge_rejoins(s, &s->services[service], out);
     judge_left_sites(s, service, out);
     if (out->health == API_OK)
         api_judge_other_standbys(s, &s->services[service], now_ms, out);

@@ -26,6 +26,9 @@ void api_way_to_lease(const struct state *s, site_id site, struct api_judgement 
 {
     if (state_site_node(s, site) == 0)
         api_way_out(out, "%s has no coordinator: coordctl members add one there", state_site_name(s, site));
+    else if (!state_heard(s, state_site_node(s, site)))
+        api_way_out(out, "start coordd, or open its port, at %s; PostgreSQL must run there, too",
+                    state_site_name(s, site));
     else
         api_way_out(out, "check that PostgreSQL and coordd run at %s (journalctl -u coordd)", state_site_name(s, site));
 }

@@ -4,6 +4,7 @@
 
 #include "action/action.h"
 #include "base/text.h"
+#include "core/rejoin.h"
 #include "core/standby.h"
 #include "io/clock.h"
 
@@ -350,6 +351,22 @@ void api_judge_executors(const struct state *s, const struct service *svc, struc
         text_add(out->summary, sizeof out->summary,
                  "; if PostgreSQL runs beside node %s, take the service out of local: at node %s", m->name,
                  state_node_name(s, svc->views[m->site].executor));
+        return;
+    }
+}
+
+void api_judge_rejoins(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    for (unsigned i = 0; out->health != API_OK && svc->primary != SITE_NONE && i < svc->config.site_count; i++) {
+        site_id site = svc->config.sites[i].site;
+        node_id node = svc->views[site].executor;
+
+        if (site == svc->primary || !service_site_heard(s, svc, site) ||
+            service_own_opinion(s, svc, site)->role == ROLE_STANDBY || !rejoin_lacks_path(s, svc, node))
+            continue;
+        text_add(out->summary, sizeof out->summary,
+                 "; also mend the network: node %s does not reach PostgreSQL at %s, so %s cannot follow it",
+                 state_node_name(s, node), state_site_name(s, svc->primary), state_site_name(s, site));
         return;
     }
 }

@@ -19,6 +19,14 @@ static bool seen_to_write(const struct state *s, const struct service *svc, node
                                            sees_it_up(s, svc, svc->lease.holder) && sees_it_up(s, svc, node));
 }
 
+bool rejoin_lacks_path(const struct state *s, const struct service *svc, node_id node)
+{
+    const struct opinion *its = service_opinion(s, svc, svc->primary, node);
+
+    return lease_live(&svc->lease) && seen_to_write(s, svc, svc->lease.holder) && !seen_to_write(s, svc, node) &&
+           opinion_shut_out(its) && !evidence_has(its->kinds_up, KIND_PATH);
+}
+
 const char *rejoin_objection(const struct state *s, service_id service, site_id site, node_id node)
 {
     const struct service *svc = &s->services[service];
@@ -39,6 +47,8 @@ const char *rejoin_objection(const struct state *s, service_id service, site_id 
         return "an operation is under way";
     if (!lease_live(&svc->lease) || svc->lease.site != svc->primary || svc->mark.lsn == 0)
         return "the new primary has no live lease yet, and this server may be needed";
+    if (rejoin_lacks_path(s, svc, node))
+        return "this node does not reach the new primary: check the network from here to its PostgreSQL";
     if (!seen_to_write(s, svc, node))
         return "the new primary is not seen to write, and this server may be needed";
     return NULL;

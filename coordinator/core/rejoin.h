@@ -9,6 +9,9 @@
 /* NULL: the server may be rewritten. Else why not, for an operator. `node` is the node beside the server, at `site`. */
 const char *rejoin_objection(const struct state *s, service_id service, site_id site, node_id node);
 
+/* The primary serves, but `node` cannot connect to it, and so begins no rejoin. The service must have a primary. */
+bool rejoin_lacks_path(const struct state *s, const struct service *svc, node_id node);
+
 /* The log shows that this node is rewriting its server's directory. No PROMOTE to its site is accepted until the node reports otherwise. */
 bool rejoin_announced(const struct state *s, service_id service, site_id site, node_id node);
 

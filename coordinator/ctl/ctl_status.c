@@ -64,7 +64,7 @@ static void print_ways_to_a_leader(const struct ctl *ctl, const char *self, cons
             ctl_print(ctl, "%s%s", separator[0] != '\0' ? separator : ": ", ctl_word(json_item(nodes, i), "name"));
             separator = ", ";
         }
-    ctl_print(ctl, "; if they are lost for good: coordctl members recover\n");
+    ctl_print(ctl, "; if they run, mend the network; if they are lost for good: coordctl members recover\n");
 }
 
 static void print_head(const struct ctl *ctl, const struct json_t *status)

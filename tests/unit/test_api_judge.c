@@ -510,7 +510,8 @@ TEST_ON(without_a_leader_what_this_node_does_is_the_news, struct core *k)
     } rows[] = {
         { SERVING_BY_PROMISES, false, API_WARNING,
           "primary site-a still takes writes, because b1 promised not to take over; for 12 s" },
-        { SERVING_CLOSED, false, API_CRITICAL, "primary site-a has stopped writing, for 12 s: no leader answers" },
+        { SERVING_CLOSED, false, API_CRITICAL,
+          "primary site-a has stopped writing (last renewal 12 s ago): no leader answers" },
         { SERVING_BY_LOG, true, API_WARNING, "this node has promised b1 not to take over for another 13 s" },
         { SERVING_NOT_KNOWN, true, API_WARNING, "this node has promised b1 not to take over for another 13 s" },
         { SERVING_NOT_KNOWN, false, API_WARNING, "the primary was site-a when this node last knew a leader" },
@@ -526,7 +527,7 @@ TEST_ON(without_a_leader_what_this_node_does_is_the_news, struct core *k)
         assert_int_equal(out.health, rows[i].health);
         assert_says(out.summary, rows[i].says);
         assert_int_equal(strncmp(out.way_out, "start coordinators until a majority runs: c1, c2", 48), 0);
-        assert_int_equal(strstr(out.way_out, "Breaking the glass") != NULL, rows[i].serving == SERVING_CLOSED);
+        assert_int_equal(strstr(out.way_out, "network; only if none runs") != NULL, rows[i].serving == SERVING_CLOSED);
     }
     api_judge(&k->state, APP, &(struct api_promises){ .serving = SERVING_CLOSED, .glass_broken = true }, k->now_ms,
               &out);
@@ -594,5 +595,5 @@ TEST_ON(a_closed_guard_beside_a_silent_node_is_not_cured_by_a_restart_of_postgre
 
     assert_says(judge_with(k, &seen)->way_out, "restart PostgreSQL");
     assert_accepted(core_heard(k, NODE_A, false), k);
-    assert_says(judge_with(k, &seen)->way_out, "coordd run at site-a");
+    assert_says(judge_with(k, &seen)->way_out, "or open its port, at site-a");
 }

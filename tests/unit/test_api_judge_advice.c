@@ -219,3 +219,25 @@ TEST_ON(replacing_the_holder_beside_a_healthy_server_starts_no_failover, struct 
     core_app(k)->lease.holder = added.id;
     assert_int_equal(gates_check(&k->state, APP, B, OPERATION_FAILOVER, 0, k->now_ms) & 1u << GATE_EVIDENCE, 0);
 }
+
+TEST_ON(a_server_that_cannot_rejoin_for_lack_of_a_path_is_told_so, struct core *k)
+{
+    assert_accepted(core_opinion(k, NODE_B, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    k->now_ms += 10000;
+    assert_null(strstr(judge(k)->summary, "cannot follow")); /* it is a standby */
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
+    assert_says(judge(k)->summary, "node b1 does not reach PostgreSQL at site-a, so site-b cannot follow it");
+    core_app(k)->views[A].opinions[state_member_slot(&k->state, NODE_B)].kinds_up = 1u << KIND_PATH;
+    assert_null(strstr(judge(k)->summary, "network"));
+    assert_accepted(core_opinion(k, NODE_B, A, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_null(strstr(judge(k)->summary, "does not reach"));
+}
+
+TEST_ON(a_pause_does_not_send_the_operator_to_a_coordinator_that_may_run, struct core *k)
+{
+    assert_accepted(core_expire(k), k);
+    core_app(k)->paused = true;
+    assert_says(judge(k)->way_out, "check that PostgreSQL and coordd run");
+    k->state.members[state_member_slot(&k->state, NODE_A)].heard = false;
+    assert_says(judge(k)->way_out, "or open its port, at site-a");
+}

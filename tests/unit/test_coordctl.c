@@ -97,10 +97,9 @@ TEST(no_quorum_is_exit_3_and_a_lost_answer_4)
 {
     api_fixture_begin(FIXTURE_NO_LEADER);
     assert_int_equal(run("status"), 0);
-    assert_says(
-        out,
-        "no leader: nothing can be decided  configuration 1\n"
-        "  way out: start coordd until a majority runs: a1, b1; if they are lost for good: coordctl members recover\n");
+    assert_says(out, "no leader: nothing can be decided  configuration 1\n"
+                     "  way out: start coordd until a majority runs: a1, b1; if they run, mend the network; if they "
+                     "are lost for good: coordctl members recover\n");
     assert_null(strstr(out, "heard"));
     assert_says(out, "lease live when this node last knew a leader\n");
     assert_says(out, "may no longer be true:\n  SITE ");

@@ -22,7 +22,7 @@ TEST_ON(it_waits_for_a_new_primary_that_leads, struct core *k)
     assert_non_null(strstr(objection(k), "no live lease yet"));
     svc->mark.lsn = 0x9000;
     assert_accepted(core_opinion(k, NODE_B, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
-    assert_non_null(strstr(objection(k), "not seen to write"));
+    assert_non_null(strstr(objection(k), "this node does not reach the new primary"));
     assert_accepted(core_opinion(k, NODE_B, A, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_accepted(core_expire(k), k);
     assert_non_null(strstr(objection(k), "no live lease yet"));
