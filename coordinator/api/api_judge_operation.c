@@ -40,6 +40,7 @@ static const char *writes_or_not(const struct state *s, const struct service *sv
 static void judge_wait(const struct state *s, const struct operation *op, struct api_judgement *out)
 {
     const struct service *svc = &s->services[op->service];
+    const struct step_run *promote = operation_run(op, STEP_PROMOTE, op->to);
     struct plan_wait wait;
 
     plan_wait(s, op, &wait);
@@ -60,6 +61,8 @@ static void judge_wait(const struct state *s, const struct operation *op, struct
     if (op->state != OPERATION_PROMOTED || !verdict_counts_down(&svc->views[op->to]))
         return;
     text_add(out->summary, sizeof out->summary, "; %s is down too, and no failover starts", state_site_name(s, op->to));
+    if (promote != NULL && promote->attempt > 0) /* its result may be all that was lost */
+        text_add(out->summary, sizeof out->summary, "; it may hold writes that no other site has");
     if (svc->config.site_count > 2 && strstr(out->way_out, "coordctl promote") == NULL)
         text_add(out->way_out, sizeof out->way_out, "; or coordctl promote SITE -s %s --force=operation",
                  svc->config.name);

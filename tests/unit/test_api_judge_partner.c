@@ -483,7 +483,7 @@ TEST_ON(a_third_site_is_offered_when_the_new_primary_dies_before_its_first_write
     assert_accepted(core_step(k, STEP_SEVER, C) && core_promote(k, B) && core_step(k, STEP_PROMOTE, B), k);
     assert_null(strstr(judge(k)->summary, "down too"));
     core_app(k)->views[B].verdict = VERDICT_DOWN;
-    assert_says(judge(k)->summary, "site-b is down too");
+    assert_says(judge(k)->summary, "site-b is down too, and no failover starts; it may hold writes");
     assert_says(judge(k)->way_out, "; or coordctl promote SITE -s app --force=operation");
 }
 
