@@ -813,7 +813,7 @@ components:
         ready: { type: boolean, description: "as a target: a standby that can take over, within the lag that the policy allows" }
         obstacle: { type: [string, "null"], description: "why its server could not take over: as the node beside it sees it, by the writes that it may have missed, or because that node is silent" }
         streaming: { type: boolean }
-        lag_ms: { type: [ integer, "null" ], description: "of a standby, as this node last saw both servers: how old is what it has not replayed; null: not known here" }
+        lag_ms: { type: [ integer, "null" ], description: "of a standby, as this node last saw both servers: how old is what it has not replayed; null: not known here, or the primary may have written on since" }
         lag_bytes: { type: [ integer, "null" ], description: "likewise: WAL that it had not received" }
     Operation:
       type: object
@@ -968,6 +968,7 @@ components:
         proof_sooner: { type: [ string, "null" ], description: "what would have given that proof sooner" }
         lost_bytes: { type: [ integer, "null" ], description: "WAL that the old primary was seen to have written and the new one lacks; null: not known, or nothing was promoted" }
         lost_at_least_bytes: { type: integer, description: "`lost_bytes`, or a lower bound where that is not known" }
+        synchronous: { type: boolean, description: "the new primary was the synchronous standby, and had every commit that waited for it" }
         closed_since_ms: { type: integer, description: "from about when on clients could not write; 0: nothing was promoted, or the old primary did not enforce its lease" }
         closed_ms: { type: [ integer, "null" ], description: "for about how long clients could not write; null: no write was seen yet" }
         recovery_ms: { type: [ integer, "null" ], description: "from the same moment until all steps of `takeover` had succeeded; null: they have not" }

@@ -173,6 +173,7 @@ static void put_move(struct json_t *o, const struct state *s, const struct opera
     json_put_text(o, "proof_sooner", op->new_epoch != 0 ? certificate_rows[op->certificate].sooner : NULL);
     api_put_known(o, "lost_bytes", loss_known, lost_bytes);
     json_put_int(o, "lost_at_least_bytes", lost_bytes);
+    json_put_bool(o, "synchronous", op->synchronous && !op->unleased);
     json_put_int(o, "closed_since_ms", closed_ms);
     put_span(o, "recovery_ms", operation_recovery_ms(op));
     put_span(o, "closed_ms",

@@ -86,13 +86,17 @@ static void say_closed(struct ctl_page *page, const struct json_t *record)
     if (since_ms <= 0)
         ctl_page_text(page, "For how long clients could not write is not known.");
     else if (closed_ms < 0)
-        ctl_page_text(page, "Clients could not write from about %s UTC on; no write was seen since.", from.text);
+        ctl_page_text(page, "Clients could not write from about %s UTC on; coord has seen no write since.", from.text);
     else if (json_look_bool(record, "lacks_partner"))
         ctl_page_text(page, "Clients could not write for more than %s, from %s UTC on.", ctl_span(closed_ms).text,
                       from.text);
     else
         ctl_page_text(page, "Clients could not write for about %s, from %s to %s UTC.", ctl_span(closed_ms).text,
                       from.text, ctl_utc(since_ms + closed_ms, false).text);
+    if (since_ms > 0 && is_kind(record, "failover"))
+        ctl_page_text(page,
+                      "That counts from the last renewal of the old primary's lease. If it was only cut off, it took "
+                      "writes for some seconds more; if its commits waited for a standby, the outage began earlier.");
 }
 
 /* The objectives, as they are configured now. */
@@ -130,10 +134,14 @@ static void say_lost(struct ctl_page *page, const struct json_t *record)
             from, to);
     else if (bytes == 0 && is_kind(record, "switchover"))
         ctl_page_text(page, "Data lost: none. %s had received all that %s wrote.", to, from);
+    else if (bytes == 0 && json_look_bool(record, "synchronous"))
+        ctl_page_text(page, "Data lost: none. %s was the synchronous standby, and had every commit that waited for it.",
+                      to);
     else if (bytes == 0)
         ctl_page_text(page,
-                      "Data lost: none seen. %s had all that %s was seen to have written. Unless replication was "
-                      "synchronous, its last writes may be missing all the same: a rejoin by coord saves them "
+                      "Data lost: none seen. %s had all that %s was seen to have written. "
+                      "Its last writes may be missing all the same. A rejoin by coord saves them, and coordctl status "
+                      "then says so "
                       "(docs/rejoin.md).",
                       to, from);
     else

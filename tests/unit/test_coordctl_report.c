@@ -380,7 +380,9 @@ TEST(what_was_seen_lost_need_not_be_all)
     make_page("{\"lost_bytes\":8448,\"operation\":{\"past_no_return\":true}}");
     assert_says(out, "Data lost: 8448 bytes of WAL");
     make_page("{\"lost_bytes\":0,\"operation\":{\"past_no_return\":true,\"from\":\"a\",\"to\":\"b\"}}");
-    assert_says(out, "its last writes may be missing");
+    assert_says(out, "Its last writes may be missing");
+    make_page("{\"lost_bytes\":0,\"synchronous\":true,\"operation\":{\"past_no_return\":true,\"to\":\"b\"}}");
+    assert_says(out, "Data lost: none. b was the synchronous standby");
     make_page("{\"lost_at_least_bytes\":1024,\"operation\":{\"past_no_return\":true,\"from\":\"a\",\"to\":\"b\"}}");
     assert_says(out, "Data lost: at least 1KiB of WAL that b lacks.");
     make_page("{\"drill\":{},\"moves\":[{\"lost_at_least_bytes\":1024,\"operation\":{\"new_epoch\":2}}]}");
