@@ -60,14 +60,12 @@ static void on_severed(void *ctx, const struct session_result *result, const str
     *p = result->position;
     p->gap_known = primary != 0;
     p->gap_bytes = primary > p->lsn ? primary - p->lsn : 0;
-    if (p->gap_known)
-        step_end_ok(a, "severed at " LSN_FORMAT " timeline %" PRIu32 ", gap %" PRIu64 " bytes by this node's last look",
+    /* This node may have lost sight of the primary long ago, so a gap of 0 says nothing. The log widens it (core/fsm_step.c). */
+    if (p->gap_bytes != 0)
+        step_end_ok(a, "severed at " LSN_FORMAT " timeline %" PRIu32 ", at least %" PRIu64 " bytes behind the primary",
                     LSN_ARGS(p->lsn), p->timeline, p->gap_bytes);
     else
-        step_end_ok(a,
-                    "severed at " LSN_FORMAT " timeline %" PRIu32
-                    ", gap not known: this node has not seen the primary's position",
-                    LSN_ARGS(p->lsn), p->timeline);
+        step_end_ok(a, "severed at " LSN_FORMAT " timeline %" PRIu32, LSN_ARGS(p->lsn), p->timeline);
 }
 
 static void sever_now(struct attempt *a)

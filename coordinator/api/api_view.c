@@ -288,8 +288,9 @@ static struct json_t *view_site(const struct api *api, service_id service, const
     const struct site_view *view = &svc->views[config->site];
     const struct opinion *own = service_own_opinion(s, svc, config->site);
     bool standby = svc->primary != config->site && own->role == ROLE_STANDBY;
+    bool closed = !lease_live(&svc->lease) && !service_may_write_unleased(svc); /* so an old lag is still true */
     struct prober_lag lag = { .ms = 0 }; /* behind the primary's last known position: what a failover loses */
-    bool lag_known = standby && api->hooks.lag(api->hooks.ctx, service, config->site, &lag);
+    bool lag_known = standby && api->hooks.lag(api->hooks.ctx, service, config->site, &lag) && (lag.current || closed);
     struct json_t *o = json_make_object();
     char text[400];
     bool silent = !state_heard(s, view->executor) || service_absent_node(s, svc, config->site) != 0;

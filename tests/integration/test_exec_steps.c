@@ -23,7 +23,7 @@ static void sever_reports_the_frozen_position_and_its_gap(void **state)
     (void)state;
     assert_true(write_is_acknowledged(&primary, "CREATE TABLE t AS SELECT generate_series(1, 100) AS i"));
     r = must_succeed(node_b, STEP_SEVER, SITE_B);
-    assert_detail(r, "timeline 1, gap not known");
+    assert_null(strstr(r->detail, "bytes"));
     assert_true(r->position.known);
     assert_false(r->position.gap_known);
     assert_int_equal(r->position.timeline, 1);
@@ -35,11 +35,13 @@ static void sever_reports_the_frozen_position_and_its_gap(void **state)
     assert_true(r->position.gap_known);
     assert_int_equal(r->position.gap_bytes, 4096);
     (void)snprintf(expected, sizeof expected,
-                   "severed at %" PRIX32 "/%" PRIX32 " timeline 1, gap 4096 bytes by this node's last look",
+                   "severed at %" PRIX32 "/%" PRIX32 " timeline 1, at least 4096 bytes behind the primary",
                    (uint32_t)(r->position.lsn >> 32), (uint32_t)r->position.lsn);
     assert_string_equal(r->detail, expected);
     primary_lsn = 1; /* ahead of what was last seen: lacks nothing */
-    assert_int_equal(must_succeed(node_b, STEP_SEVER, SITE_B)->position.gap_bytes, 0);
+    r = must_succeed(node_b, STEP_SEVER, SITE_B);
+    assert_int_equal(r->position.gap_bytes, 0);
+    assert_null(strstr(r->detail, "bytes"));
 }
 
 static void reconnect_lets_it_stream_again(void **state)

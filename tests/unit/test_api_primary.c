@@ -30,18 +30,44 @@ static bool hook_place_known(void *ctx, service_id service)
     return !catching_up && serving_place_known(&hook_state(ctx)->services[service], &seen, now_us);
 }
 
+static bool lag_is_current;
+
 static bool hook_lag(void *ctx, service_id service, site_id site, struct prober_lag *out)
 {
     (void)ctx;
     (void)service;
     (void)site;
-    (void)out;
-    return false;
+    *out = (struct prober_lag){ .ms = 20, .current = lag_is_current };
+    return true;
 }
 
 static struct api_hooks hooks = {
     .state = hook_state, .node = hook_node, .promises = hook_promises, .place_known = hook_place_known, .lag = hook_lag
 };
+
+static bool shows_lag(struct core *k, bool current)
+{
+    struct api api = { .hooks = hooks };
+    struct json_t *service;
+    bool shows;
+
+    api.hooks.ctx = k;
+    lag_is_current = current;
+    service = api_view_service(&api, APP, k->now_ms);
+    shows = json_look_int(json_item(json_look(service, "sites"), 1), "lag_ms", 0) == 20;
+    json_free(service);
+    return shows;
+}
+
+TEST_ON(an_old_lag_is_shown_only_once_the_primary_writes_no_more, struct core *k)
+{
+    assert_true(shows_lag(k, true));
+    assert_false(shows_lag(k, false));
+    assert_accepted(core_expire(k), k);
+    assert_true(shows_lag(k, false));
+    core_app(k)->lease.enforcement.enforcing = false;
+    assert_false(shows_lag(k, false));
+}
 
 static bool commits_wait(struct core *k, enum replication mode, bool in_sync)
 {
