@@ -39,6 +39,7 @@ struct authority_check {
     struct dns_message question;
     enum dns_type type;
     char expected[ADDRESS_TEXT_MAX]; /* an address; for DNS_TYPE_TXT a site */
+    uint64_t epoch_min;
     uint32_t timeout_ms;
     bool resolvers;
     int64_t begun_us;
@@ -94,7 +95,8 @@ static void judge(struct authority_answer *answer, const struct authority_check 
         if (first == NULL)
             first = record;
         found++;
-        if (strcmp(c->type == DNS_TYPE_TXT ? mark.site : record->value, c->expected) == 0)
+        if (c->type == DNS_TYPE_TXT ? text_equal(mark.site, c->expected) && mark.epoch >= c->epoch_min
+                                    : text_equal(record->value, c->expected))
             equal++;
         if (record->ttl_s > answer->ttl_s)
             answer->ttl_s = record->ttl_s;
@@ -206,6 +208,7 @@ struct authority_check *authority_check_begin(uv_loop_t *loop, struct resolver *
     c->timer.data = c;
     c->loop = loop;
     c->timeout_ms = request->timeout_ms;
+    c->epoch_min = request->epoch_min;
     c->resolvers = request->resolvers;
     c->begun_us = clock_now_us();
     c->done = done;

@@ -19,6 +19,7 @@ struct authority_check_request {
     const char *name;
     const char *address; /* numeric; decides between A and AAAA */
     const char *site;    /* not NULL: ask for the name's sentinel instead, which must name this site */
+    uint64_t epoch_min;  /* and this epoch or a later one: the site may have had the name before */
     uint32_t timeout_ms;
     bool resolvers; /* the servers are resolvers: they recurse, and may answer from a cache */
 };

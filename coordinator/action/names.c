@@ -59,6 +59,7 @@ struct watched {
     service_id service;
     uint64_t config_version;
     site_id primary;
+    epoch_t moved_epoch;  /* with which the service came to that site; 0: this node has not seen that */
     operation_id awaited; /* the last operation that DNS had to follow */
     int64_t changed_us;   /* when one of the three above last changed */
     int64_t spread_us;    /* until then DNS may lag behind a move */
@@ -276,6 +277,7 @@ static void ask(struct names_look *l, enum phase phase)
                                                .name = l->name,
                                                .address = l->address,
                                                .site = l->by_mark ? l->site : NULL,
+                                               .epoch_min = l->of->moved_epoch,
                                                .timeout_ms = QUESTION_MS,
                                                .resolvers = phase != AUTHORITIES };
 
@@ -440,6 +442,10 @@ void names_on_state(struct names *n)
         if (w->primary == primary && w->config_version == svc->config_version && !moved)
             continue;
         w->config_version = svc->config_version;
+        if (w->primary != primary)
+            w->moved_epoch = 0;
+        if (svc->operation.to == primary && svc->operation.new_epoch != 0)
+            w->moved_epoch = svc->operation.new_epoch;
         w->primary = primary;
         w->awaited = moved ? svc->operation.id : w->awaited;
         w->changed_us = clock_now_us();

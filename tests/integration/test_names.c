@@ -304,6 +304,21 @@ TEST(a_name_without_a_known_address_is_judged_by_its_sentinel)
     assert_string_equal(look()->text, NAME " is set for site-b at 1 of 1 resolvers");
 }
 
+/* The step of the move away was done by hand, which leaves the sentinel alone. */
+TEST(a_sentinel_from_an_earlier_stay_at_the_site_does_not_count)
+{
+    text_set(app()->config.takeover[1].action, NAME_MAX_BYTES, "route53_sets");
+    mark(&knot, "site-b");
+    mark(&bind_server, "site-b");
+    app()->primary = B;
+    for (epoch_t epoch = 3; epoch <= 4; epoch++) {
+        app()->operation = (struct operation){ .id = epoch, .to = B, .state = OPERATION_DONE, .new_epoch = epoch };
+        assert_says(look()->text, epoch == 3 ? "is set for site-b" : "is not set for site-b");
+    }
+    app()->operation = (struct operation){ .id = 5, .kind = OPERATION_RUNBOOK, .to = B, .state = OPERATION_DONE };
+    assert_says(look()->text, "is not set for site-b");
+}
+
 TEST(a_service_that_changes_during_a_look_is_looked_at_again)
 {
     names_on_state(names);
