@@ -240,6 +240,12 @@ static void on_name(struct route53_step *r)
                         r->address, r->a->config.name);
         return;
     }
+    /* It asks only for the site's own kind of address. */
+    if (r->address != NULL && r->a->checks && r->serves && seen->count > 1) {
+        step_end_failed(r->a, "%s has other addresses than %s, too: coordctl takeover %s", TEXT_SHORT(seen->name, 50),
+                        r->address, r->a->config.name);
+        return;
+    }
     if ((watches || (r->address == NULL && r->a->checks)) && seen->ttl_s > r->keys->ttl_s) {
         step_end_failed(r->a,
                         "%s has ttl %" PRIu32 ", not %" PRIu32 ": after a move clients go to the old site for so long",

@@ -280,6 +280,13 @@ class Route53(Amazon):
         with mock.patch.dict(os.environ, DEADLINE_MS="8000"):
             self.assertEqual(self.check(names=names).splitlines(), [FINE] * len(names))
 
+    def test_the_check_finds_an_address_of_the_other_kind_beside_the_right_one(self) -> None:
+        self.assertTrue(self.point_at("site-b", 1)[0])
+        with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-b"):
+            self.assertEqual(self.check(), FINE)
+            self.make(Type="AAAA", TTL=60, ResourceRecords=[{"Value": "2001:db8::1"}])
+            self.assertIn("has other addresses than 192.0.2.2, too", self.check())
+
     def test_a_private_zone_needs_no_delegation(self) -> None:
         self.zone = self.sdk.create_hosted_zone(Name=ZONE, CallerReference="private", HostedZoneConfig={"PrivateZone": True},
                                                 VPC={"VPCRegion": "us-east-1", "VPCId": "vpc-1"})["HostedZone"]["Id"]
