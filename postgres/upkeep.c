@@ -41,6 +41,7 @@ const char *const upkeep_remark_sql =
     "  !~ '^$|^.disabled.$|^ *test +! +-[ef] +lease_guard.held *[|]{2} *exit [1-9]'"
     " THEN 'an old copy of this server could spoil the WAL in the archive, and so at the standbys."
     " Begin its archive_command with test ! -e lease_guard.held || exit 1;'"
+    " WHEN NOT " UPKEEP_MAY_CHECKPOINT_SQL " THEN '" UPKEEP_NO_CHECKPOINT "'"
     " WHEN current_setting('timescaledb.bgw_scheduler_restart_time', true) = '-1'"
     " THEN 'one refused commit would end the jobs of TimescaleDB for good."
     " Set timescaledb.bgw_scheduler_restart_time = 10s, and restart PostgreSQL'"

@@ -19,4 +19,8 @@ extern const char *const upkeep_obstacle_sql;
 /* One cell: null, or what is wrong with the server but holds no failover up, and the fix. */
 extern const char *const upkeep_remark_sql;
 
+/* A switchover needs a checkpoint before it, and a rewind one after the promotion. */
+#define UPKEEP_MAY_CHECKPOINT_SQL "pg_has_role('pg_checkpoint', 'USAGE')"
+#define UPKEEP_NO_CHECKPOINT "no switchover would work: GRANT pg_checkpoint TO coord_local at the primary"
+
 #endif

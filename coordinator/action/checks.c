@@ -32,9 +32,10 @@ struct checked {
     uint64_t config_version; /* with which the last round began */
     uint64_t steps_version;  /* of the configuration whose steps have all been checked */
     epoch_t epoch;
-    int64_t ended_us, whole_ended_us;
-    bool settled;  /* else some checks have left things out */
-    bool received; /* the server here streamed when the last round began */
+    int64_t ended_us, whole_begun_us, whole_ended_us;
+    int64_t wanted_us; /* a whole round that began before this is too old */
+    bool settled;      /* else some checks have left things out */
+    bool received;     /* the server here streamed when the last round began */
     unsigned finding_count;
     struct finding *findings[PLACES_MAX]; /* owned; NULL: nothing is known to be wrong */
 };
@@ -60,6 +61,7 @@ static bool whole_is_due(const struct checks *c, const struct service *svc, serv
     if (exec_change_spreads(c->config.exec, service))
         rest_ms = last->finding_count > 0 ? AGAIN_MS : SPREADING_MS;
     return last->config_version != svc->config_version || last->epoch != svc->lease.epoch ||
+           last->whole_begun_us < last->wanted_us ||
            (!last->settled && stand_down_settled(svc, c->config.own(c->config.ctx))) ||
            clock_now_us() - last->whole_ended_us >= rest_ms * 1000;
 }
@@ -219,6 +221,8 @@ static void begin_service(struct checks *c, const struct state *s, service_id se
     struct attempt *a = &c->attempt;
 
     c->whole = whole_is_due(c, svc, service);
+    if (c->whole)
+        c->services[service].whole_begun_us = clock_now_us();
     c->services[service].config_version = svc->config_version;
     c->services[service].epoch = svc->lease.epoch;
     c->services[service].received = receives(c, svc);
@@ -318,6 +322,14 @@ bool checks_dns_passed(const struct checks *c, service_id service)
         if (last->findings[place] != NULL && action_named(svc->config.takeover[place].action)->points_dns)
             return false;
     return true;
+}
+
+bool checks_repeat(struct checks *c, service_id service, int64_t since_us)
+{
+    struct checked *last = &c->services[service];
+
+    last->wanted_us = since_us;
+    return last->whole_begun_us >= since_us && last->whole_ended_us >= last->whole_begun_us;
 }
 
 struct checks *checks_create(const struct checks_config *config)

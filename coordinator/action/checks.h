@@ -23,6 +23,8 @@ struct checks *checks_create(const struct checks_config *config);
 void checks_lack(const struct checks *c, bool only_beyond_drill, action_lack emit, void *ctx);
 /* True if the DNS steps of the service, as it is configured now, passed their last checks. */
 bool checks_dns_passed(const struct checks *c, service_id service);
+/* Makes all checks of the service due, unless they have begun at `since_us` or later. True: such a round has ended. */
+bool checks_repeat(struct checks *c, service_id service, int64_t since_us);
 /* `closed` fires once, later; `c` is gone then. */
 void checks_close(struct checks *c, void (*closed)(void *ctx), void *ctx);
 

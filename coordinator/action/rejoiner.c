@@ -139,6 +139,8 @@ void rejoiner_reason(const struct child_result *result, char *out, size_t capaci
     for (begin = end; begin > 0 && text[begin - 1] != '\n'; begin--)
         ;
     text_set(out, capacity_bytes, "%.*s", (int)(end - begin), text + begin);
+    if (text_equal(out, "Examine the log output.")) /* the last line of pg_ctl */
+        text_set(out, capacity_bytes, "PostgreSQL does not start: its own log has the reason");
 }
 
 static void on_child(void *ctx, const struct child_result *result, const struct error *err)
@@ -211,11 +213,16 @@ bool rejoiner_follows_a_switchover(const struct child_result *trial)
     return trial->exit_code == 0 || trial->exit_code == EXIT_NO_REWIND;
 }
 
+bool rejoiner_passes(const struct child_result *trial, bool needs_rewind)
+{
+    return needs_rewind ? trial->exit_code == 0 : rejoiner_follows_a_switchover(trial);
+}
+
 static void on_tried(void *ctx, const struct child_result *result, const struct error *err)
 {
     struct rejoiner *r = ctx;
     bool silent = err != NULL ? err->status == STATUS_TIMED_OUT : result->exit_code == EXIT_NO_ANSWER;
-    bool passed = err == NULL && (r->needs_rewind ? result->exit_code == 0 : rejoiner_follows_a_switchover(result));
+    bool passed = err == NULL && rejoiner_passes(result, r->needs_rewind);
     /* A server that is away is told by status anyway. But the probes may take another way to it, or another login. */
     bool refused = silent        ? (r->answering >> r->trial_at & 1) != 0
                    : err != NULL ? err->status != STATUS_CANCELED

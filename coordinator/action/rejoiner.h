@@ -48,6 +48,8 @@ struct child *rejoiner_trial_begin(const struct rejoiner *r, const struct site_c
                                    child_cb done, void *ctx);
 /* By this result of a try, the server can follow after a clean shutdown. It may be one that cannot be rewound. */
 bool rejoiner_follows_a_switchover(const struct child_result *trial);
+/* The same; or, with `needs_rewind`, it can follow after a failover too. */
+bool rejoiner_passes(const struct child_result *trial, bool needs_rewind);
 /* Why coord-rejoin has ended with another code than 0. */
 void rejoiner_reason(const struct child_result *result, char *out, size_t capacity_bytes);
 /* Ends a running coord-rejoin; `rejoined` still fires. */

@@ -42,7 +42,8 @@ struct step_env {
     const char *(*rejoin_flaw)(void *ctx, service_id service); /* rejoiner_flaw() of its local server */
     /* rejoiner_trial_begin() for the local server; `done` gets `a`. NULL also if it has no rejoiner. */
     struct child *(*rejoin_trial)(void *ctx, struct attempt *a, const struct site_config *site, child_cb done);
-    bool (*checks_dns_passed)(void *ctx, service_id service); /* checks_dns_passed() as of now */
+    bool (*checks_dns_passed)(void *ctx, service_id service);               /* checks_dns_passed() as of now */
+    bool (*checks_repeat)(void *ctx, service_id service, int64_t since_us); /* as checks_repeat() */
     /* plan_switch_off_objection() or plan_watchdog_objection() as of now. */
     const char *(*switch_off_objection)(void *ctx, const struct attempt *a);
     bool (*has_just_woken)(void *ctx); /* node_has_just_woken() */

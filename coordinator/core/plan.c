@@ -111,7 +111,7 @@ static const struct plan_step steps[STEP_COUNT] = {
                       .by_hand = "remove it by hand" },
     [STEP_CHECK_HOST] = { .at_server = true,
                           .after_promote = true,
-                          .deadline_ms = 10000,
+                          .deadline_ms = 40000,
                           .retry_ms = 1000,
                           .what = PHRASE_WAIT_CHECK_HOST,
                           .way = PLAN_WAY_ABORT },

@@ -79,6 +79,13 @@ static bool dns_is_checked(void *ctx, service_id service)
     return d->checks != NULL && checks_dns_passed(d->checks, service);
 }
 
+static bool repeat_checks(void *ctx, service_id service, int64_t since_us)
+{
+    const struct daemon *d = ctx;
+
+    return d->checks == NULL || checks_repeat(d->checks, service, since_us);
+}
+
 struct step_env daemon_step_env(struct daemon *d, const char *supervise_path)
 {
     return (struct step_env){
@@ -97,6 +104,7 @@ struct step_env daemon_step_env(struct daemon *d, const char *supervise_path)
         .target_is_ready = target_is_ready,
         .host_finding = host_finding,
         .checks_dns_passed = dns_is_checked,
+        .checks_repeat = repeat_checks,
         .guard_lsn = guard_lsn,
         .rejoin_flaw = rejoin_flaw,
         .rejoin_trial = rejoin_trial,

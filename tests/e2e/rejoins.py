@@ -328,3 +328,15 @@ def a_synchronous_primary_that_cannot_be_rewound_is_told_and_still_switches_over
     lab.until(lambda: "is a link, which neither pg_rewind nor" in lab.node("site-a").ctl_text("status"), 60, "a warning")
     lab.node("site-b").ctl_text("switchover", "site-b", timeout_s=60)
     await_whole(stage)
+
+
+@scenario(restarts=True, rejoins=True, suite="on-call")
+def a_check_finds_what_was_broken_a_moment_ago(stage: Stage) -> None:
+    for broken, mended, words in (("ALTER ROLE replicator NOLOGIN", "ALTER ROLE replicator LOGIN", "is not permitted to log in"),
+                                  ("REVOKE pg_checkpoint FROM coord_local", "GRANT pg_checkpoint TO coord_local", "GRANT pg_checkpoint")):
+        stage.lab.server("site-a").execute(broken)
+        found = stage.ctl_refused("site-c", "drill", "start", "app", "--mode", "check")
+        stage.expect(words in found, f"the check says {words!r}: {found}")
+        if "pg_checkpoint" in broken:
+            stage.lab.until(lambda: "app at site-a: no switchover would work" in stage.lab.node("site-c").ctl_text("status"), 30, "a warning")
+        stage.lab.server("site-a").execute(mended)

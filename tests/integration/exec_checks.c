@@ -175,3 +175,18 @@ void a_program_that_may_outlive_its_attempt_is_logged(void **state)
     log_set_sink(NULL, NULL);
     assert_int_equal(count, 1);
 }
+
+void the_check_of_a_host_looks_anew(void **state)
+{
+    static const char *const finds_nobody[] = { "sh", "-c", "exit 75", NULL };
+
+    (void)state;
+    stale_asks = 3;
+    assert_detail(must_succeed(node_a, STEP_CHECK_HOST, SITE_A), "is in order, and");
+    stale_asks = UINT32_MAX;
+    assert_detail(must_succeed(node_a, STEP_CHECK_HOST, SITE_A), "is in order by its earlier checks");
+    stale_asks = 0;
+    trial_argv = finds_nobody;
+    must_fail(node_a, STEP_CHECK_HOST, SITE_A, "could not follow the new primary: that server does not answer");
+    trial_argv = NULL;
+}

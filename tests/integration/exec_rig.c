@@ -27,6 +27,7 @@ uint64_t primary_lsn;
 struct command_step_result last;
 bool submitted;
 const char *const *trial_argv;
+unsigned stale_asks;
 
 static struct resolver *resolver;
 static struct http_client *http;
@@ -68,6 +69,12 @@ static void host_finding(void *ctx, const char *service, char *out, size_t capac
     (void)ctx;
     (void)service;
     text(out, capacity_bytes, "");
+}
+
+static bool checks_are_repeated(void *ctx, service_id service, int64_t since_us)
+{
+    (void)ctx, (void)service, (void)since_us;
+    return stale_asks == 0 || --stale_asks == 0;
 }
 
 static uint64_t guard_lsn(void *ctx, service_id service)
@@ -357,6 +364,7 @@ struct rig_node *make_node(node_id self, const struct local_server *local, uint3
                                      .promotion_objection = objects_to_promotion,
                                      .host_finding = host_finding,
                                      .rejoin_flaw = rejoin_flaw,
+                                     .checks_repeat = checks_are_repeated,
                                      .rejoin_trial = rejoin_trial,
                                      .guard_lsn = guard_lsn,
                                      .last_primary_lsn = last_primary_lsn };

@@ -29,6 +29,7 @@ extern uint64_t primary_lsn;            /* what the prober of both nodes saw las
 extern struct command_step_result last; /* what was submitted */
 extern bool submitted;
 extern const char *const *trial_argv; /* stands in for the trial of a rejoin; NULL: none is made */
+extern unsigned stale_asks;           /* so many times the checks of the node have not been repeated yet */
 extern int64_t stalled_us;            /* each attempt seems to have begun so long ago */
 extern unsigned leaderless_asks;      /* so many times a node that asks knows no leader */
 
@@ -72,6 +73,7 @@ void the_check_of_http_finds_a_health_page_without_an_address(void **state);
 void the_check_of_sql_finds_a_login_that_leads_to_the_primary(void **state);
 void an_attempt_whose_failure_counts_gets_all_its_time(void **state);
 void the_check_of_run_blames_the_program_only_if_it_was_looked_at(void **state);
+void the_check_of_a_host_looks_anew(void **state);
 void a_program_that_may_outlive_its_attempt_is_logged(void **state);
 
 #endif

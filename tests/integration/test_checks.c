@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "core/state.h"
 #include "http_rig.h"
+#include "io/clock.h"
 
 #include <stdlib.h>
 
@@ -188,6 +189,23 @@ TEST(a_failing_check_hides_no_later_one_and_what_stops_a_takeover_comes_first)
     assert_null(strstr(lacks, "step dns"));
 }
 
+TEST(a_check_that_has_passed_is_repeated_when_somebody_asks)
+{
+    struct service *svc = add_service("app", RECEIVER_PLAIN);
+
+    svc->config.site_count = 1;
+    svc->config.takeover_count = 1;
+    svc->config.takeover[0] = (struct takeover_step){ .name = "good", .action = "cloudflare" };
+    good_count = 0;
+    for (unsigned round = 1; round <= 2; round++) {
+        int64_t asked_us = clock_now_us();
+
+        while (!checks_repeat(checks, 0, asked_us))
+            (void)uv_run(&loop, UV_RUN_ONCE);
+        assert_int_equal(good_count, round);
+    }
+}
+
 TEST(only_the_checks_that_failed_are_repeated_before_the_next_whole_round)
 {
     struct service *svc = add_service("app", RECEIVER_PAGERDUTY);
@@ -196,6 +214,7 @@ TEST(only_the_checks_that_failed_are_repeated_before_the_next_whole_round)
     svc->config.takeover_count = 2;
     svc->config.takeover[0] = (struct takeover_step){ .name = "good", .action = "cloudflare" };
     svc->config.takeover[1] = (struct takeover_step){ .name = "warm", .action = "http" };
+    good_count = 0;
     await_lack("app: check of receiver chat");
     assert_true(checks_dns_passed(checks, 0));
     for (unsigned round = 1; round <= 2; round++) {

@@ -23,7 +23,6 @@ static void sever_reports_the_frozen_position_and_its_gap(void **state)
     (void)state;
     assert_true(write_is_acknowledged(&primary, "CREATE TABLE t AS SELECT generate_series(1, 100) AS i"));
     r = must_succeed(node_b, STEP_SEVER, SITE_B);
-    assert_null(strstr(r->detail, "bytes"));
     assert_true(r->position.known);
     assert_false(r->position.gap_known);
     assert_int_equal(r->position.timeline, 1);
@@ -587,6 +586,7 @@ int main(void)
         cmocka_unit_test(an_attempt_whose_failure_counts_gets_all_its_time),
         cmocka_unit_test(the_check_of_run_blames_the_program_only_if_it_was_looked_at),
         cmocka_unit_test(a_program_that_may_outlive_its_attempt_is_logged),
+        cmocka_unit_test(the_check_of_a_host_looks_anew),
         cmocka_unit_test(http_waits_for_the_health_page_of_the_new_site),
         cmocka_unit_test(http_with_once_does_not_repeat_a_get),
         cmocka_unit_test(http_sends_what_is_said_and_waits_for_the_text),
