@@ -58,7 +58,7 @@ static const struct plan_step steps[STEP_COUNT] = {
                       .retry_ms = 200,
                       .what = PHRASE_WAIT_CANARY,
                       .way = PLAN_WAY_SKIP,
-                      .by_hand = "look at PostgreSQL's log there" },
+                      .by_hand = "mend what PostgreSQL's log there names, and see that clients can write" },
     [STEP_TAKEOVER] = { .needs = BIT(STEP_CANARY) | BIT(STEP_MAKE_CLONE),
                         .after_promote = true,
                         .alarms = true, /* its times are the configuration's */

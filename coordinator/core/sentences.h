@@ -314,7 +314,7 @@
     X(OBSTACLE_REJOINS, "rejoins", "wait, and only if its rejoin hangs, restart coordd", "it is being made a standby again") \
     X(OBSTACLE_STRANDED, "stranded", "see event=rejoin_failed in coordd's log", "it could not be made a standby again, and is tried again") \
     X(OBSTACLE_CLONE, "clone", "copy the primary's database over the server", "its server is a copy that was made for a drill") \
-    X(OBSTACLE_RIGHTS, "no_rights", "correct user and dbname in conninfo, or repeat the GRANTs of setup.sql, for coordd", "coordd lacks a right that a promotion needs") \
+    X(OBSTACLE_RIGHTS, "no_rights", "correct user and dbname in conninfo, or repeat the GRANTs of setup.sql (without a primary: docs/runbook.md), for coordd", "coordd lacks a right that a promotion needs") \
     X(OBSTACLE_ALTER_SYSTEM, "no_alter_system", "set allow_alter_system = on and reload PostgreSQL", "a promotion needs ALTER SYSTEM") \
     X(OBSTACLE_DISK_FULL, "disk_full", "make room on the disks of PostgreSQL's data directory and pg_wal", "there is no room for the files that a promotion writes") \
     X(OBSTACLE_VOLUME, "volume_fails", "repair that mount", "the volume of a tablespace hangs or fails") \

@@ -133,7 +133,9 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
                  name, d->config->site);
         return;
     }
-    for (unsigned site = 0; site < SITES_MAX; site++) {
+    for (unsigned i = 0; i < SITES_MAX; i++) {
+        unsigned site =
+            (node_site(&d->node) + i) % SITES_MAX; /* its own first: only this node makes that server ready */
         const char *why = prober_blind(d->prober, service, (site_id)site);
 
         if (why != NULL) {

@@ -59,6 +59,8 @@ void pg_connect_judge(const char *message, const char *address, char sqlstate[6]
         (void)error_set(err, STATUS_FAILED, "%s: %s", shortage, line);
     else if (strstr(line, "does not support SSL") != NULL)
         (void)error_set(err, STATUS_INVALID, "its PostgreSQL has no TLS: coordctl pki server, ssl = on");
+    else if (strstr(line, "root certificate file") != NULL)
+        (void)error_set(err, STATUS_INVALID, "restore the authority's file on this host: %s", line);
     else if (strstr(line, "certificate") != NULL)
         (void)error_set(err, STATUS_INVALID, "certificate refused (coordctl pki server makes one): %s", line);
     else if (strstr(line, "authentication method requirement") != NULL) /* `require_auth` of pg_conninfo.c */

@@ -143,6 +143,8 @@ TEST(another_name_or_authority_is_not_believed_and_told_the_way_out)
     with = login(ADDRESS);
     with.authority = at("other.crt");
     must_fail(&with, "certificate refused (coordctl pki server makes one): SSL error: certificate verify failed");
+    with.authority = at("gone.crt");
+    must_fail(&with, "restore the authority's file on this host");
 }
 
 TEST(a_certificate_of_the_account_is_not_looked_at)

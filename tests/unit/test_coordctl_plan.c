@@ -27,7 +27,7 @@ TEST(each_step_stands_below_the_one_that_it_waits_for)
         "        waits for a checkpoint on the new timeline\n"
         "    - canary at site-b, by b1, within 10 s\n"
         "        waits for the first acknowledged write at the target\n"
-        "        if it fails: look at PostgreSQL's log there\n"
+        "        if it fails: mend what PostgreSQL's log there names, and see that clients can write\n"
         "      - dns at site-b, by b1, within 5 min\n"
         "          cloudflare "
         "{\"zone\":\"023e105f4ecef8ad9ca31a8372d0c353\",\"name\":\"app.example.org\",\"token\":\"cf\"}\n"
