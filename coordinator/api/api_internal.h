@@ -113,6 +113,9 @@ const char *api_promises_word(const struct api_promises *promises);
 
 /* api_plan.c: what a failover would do now. Gives; NULL: there is no primary, or no other site. `self` is the node that answers. */
 struct json_t *api_view_plan(const struct state *s, service_id service, const struct api_node *self, int64_t now_ms);
+/* What a person does in place of a step of the services file; "": not known. */
+void api_step_by_hand(const struct state *s, const struct operation *op, const struct step_run *run, char *out,
+                      size_t capacity_bytes);
 /* What a runbook would do now. Gives. */
 struct json_t *api_view_runbook(const struct state *s, service_id service, const struct api_node *self,
                                 const struct runbook *runbook);

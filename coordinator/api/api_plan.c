@@ -59,6 +59,23 @@ static const char *lack_of(const struct view *v, const struct step_run *run, nod
     return ready ? "" : lack->what;
 }
 
+void api_step_by_hand(const struct state *s, const struct operation *op, const struct step_run *run, char *out,
+                      size_t capacity_bytes)
+{
+    const struct service_config *config = &s->services[op->service].config;
+    const struct takeover_step *step = service_config_step(config, run->takeover);
+    const struct action *action = action_named(step->action);
+    enum drill_part part = drill_part_of(op->runbook);
+
+    /* coord leads such steps to the clone. Their usual instruction would send a person to the real server. */
+    if ((part == PART_ISOLATED || part == PART_TEARDOWN) && action != NULL && action->needs_primary)
+        text_set(out, capacity_bytes, "nothing: it is meant for the clone, and its login may lead to production");
+    else if (part == PART_ISOLATED)
+        out[0] = '\0';
+    else
+        action_by_hand(config, step, run->site, state_site_name(s, run->site), out, capacity_bytes);
+}
+
 static struct json_t *view_step(const struct view *v, const struct step_run *run)
 {
     const struct takeover_step *own = run->step == STEP_TAKEOVER ? service_config_step(v->config, run->takeover) : NULL;
@@ -71,10 +88,8 @@ static struct json_t *view_step(const struct view *v, const struct step_run *run
         node = v->s->services[v->op.service].views[v->op.to].executor;
     if (run->step == STEP_WATCHDOG)
         node = v->s->services[v->op.service].lease.holder;
-    if (drill_part_of(v->op.runbook) == PART_ISOLATED) /* an instruction would name the real server, not the clone */
-        by_hand[0] = '\0';
-    else if (own != NULL)
-        action_by_hand(v->config, own, run->site, state_site_name(v->s, run->site), by_hand, sizeof by_hand);
+    if (own != NULL)
+        api_step_by_hand(v->s, &v->op, run, by_hand, sizeof by_hand);
     else
         plan_by_hand(v->config, v->op.from, run->step, by_hand, sizeof by_hand);
     json_put_text(o, "step", run->name);
@@ -145,9 +160,14 @@ struct json_t *api_view_runbook(const struct state *s, service_id service, const
 {
     const struct service *svc = &s->services[service];
     site_id site = svc->primary != SITE_NONE ? svc->primary : svc->config.primary;
+    site_id standby = gates_best_target(s, service, s->now_ms);
     struct view v = { .s = s, .config = &svc->config, .self = self };
     struct json_t *o = json_make_object(), *steps = json_make_array();
 
+    if (drill_part_of(runbook->name) != PART_NONE && standby != SITE_NONE)
+        site = standby;
+    if (drill_part_of(runbook->name) == PART_TEARDOWN && drill_owes_teardown(svc))
+        site = svc->drill.away;
     v.op = (struct operation){
         .kind = OPERATION_RUNBOOK, .state = OPERATION_WORKING, .service = service, .from = site, .to = site
     };

@@ -80,11 +80,9 @@ static void say_by_hand(const struct state *s, const struct operation *op, const
     const struct action *action = action_named(step->action);
 
     out[0] = '\0';
-    if (drill_part_of(op->runbook) == PART_ISOLATED)
-        return; /* the instruction would send a person to the real server, not to the clone */
     if (run->step == STEP_TAKEOVER && !run_ended(run) && service_config_has_step(config, run->takeover) &&
         (phrase_given(&run->detail) || (action != NULL && action->needs_person)))
-        action_by_hand(config, step, run->site, state_site_name(s, run->site), out, capacity_bytes);
+        api_step_by_hand(s, op, run, out, capacity_bytes);
 }
 
 /* For whoever watches a step that has not ended. */

@@ -29,6 +29,12 @@ void plan_by_hand(const struct service_config *config, site_id from, enum step s
         text_add(out, capacity_bytes, " (%s)", old->switch_off);
 }
 
+/* By hand, a step of these runbooks may reach production. */
+static bool is_for_a_clone(const struct operation *op)
+{
+    return drill_part_of(op->runbook) == PART_ISOLATED || drill_part_of(op->runbook) == PART_TEARDOWN;
+}
+
 static void way_out(const struct state *s, const struct operation *op, enum step which, const char *name,
                     struct plan_wait *out)
 {
@@ -38,7 +44,7 @@ static void way_out(const struct state *s, const struct operation *op, enum step
     char by_hand[DETAIL_MAX_BYTES + SWITCH_OFF_MAX_BYTES];
 
     plan_by_hand(config, op->from, which, by_hand, sizeof by_hand);
-    if (by_hand[0] != '\0')
+    if (by_hand[0] != '\0' && !(which == STEP_TAKEOVER && is_for_a_clone(op)))
         text_add(out->way_out, sizeof out->way_out, "%s, then ", by_hand);
     switch (step->way) {
     case PLAN_WAY_ABORT:

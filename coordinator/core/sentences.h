@@ -102,7 +102,7 @@
     X(FACT_DRILL_UNDONE, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because its way home was undone: coordctl failback {service}") \
     X(FACT_DRILL_PASSED, "drill_passed", EVENT_OPERATION, "{service}: drill {operation} {result}: {detail}") \
     X(FACT_DRILL_ENDED, "drill_ended", EVENT_ALARM, "{service}: drill {operation} {result}, and {site} is the primary: {detail}") \
-    X(FACT_DRILL_LEFT, "drill_left", EVENT_ALARM, "{service}: drill {operation} may have left something at {site}; do step {step} by hand: {detail}") \
+    X(FACT_DRILL_LEFT, "drill_left", EVENT_ALARM, "{service}: drill {operation} may have left something at {site}. Remove it by hand, but run no statement that was meant for the clone. Step {step}[: {detail}]") \
     X(FACT_CLONE_FORGOTTEN, "drill_left", EVENT_ALARM, "{service}: the clone of drill {operation} may still run at {site}, and coord can no longer remove it: coord-clone drop DRILL_DIR there") \
     X(FACT_DRILL_OVERDUE, "drill_overdue", EVENT_ALARM, "{service}: a drill is overdue: coordctl drill start {service} --mode {mode}") \
     X(FACT_CHECKED, "checked", EVENT_OPERATION, "{service}: the check for {site} scores {score} of 100[: {finding}]") \
@@ -292,7 +292,7 @@
     X(PHRASE_STEP_FAILED, "step_failed", "step {step} failed: {detail}") \
     X(PHRASE_CLONE_ELSEWHERE, "clone_elsewhere", "the teardown ran on another host than the clone: run coord-clone drop DRILL_DIR on the host of {node}") \
     X(PHRASE_LOST_WRITES, "lost_writes", "the move to {site} lost {bytes} bytes of WAL, and {allowed_bytes} are allowed") \
-    X(PHRASE_STEP_NOT_DONE, "step_not_done", "step {step} was not done: {detail}") \
+    X(PHRASE_STEP_NOT_DONE, "step_not_done", "step {step} was not done[: {detail}]") \
     X(PHRASE_FINDING, "finding", "step {step} at {site}: {detail}")
 
 /* What keeps a server from taking over: X(enumerator, word, repair, reason), said as "REPAIR at SITE: REASON". lease_guard sends these words, too. */

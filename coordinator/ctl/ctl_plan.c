@@ -2,6 +2,7 @@
 #include "ctl/ctl.h"
 
 #include "base/text.h"
+#include "core/drill.h"
 #include "io/http_call.h"
 
 #include <ctype.h>
@@ -177,8 +178,12 @@ static void print_flowchart(const struct ctl *ctl, const struct json_t *plan)
 
 static void print_runbook(const struct ctl *ctl, const struct json_t *plan)
 {
-    ctl_print(ctl, "%s: what `coordctl run %s` would do now at %s\n", ctl_word(plan, "service"),
-              ctl_word(plan, "runbook"), ctl_word(plan, "site"));
+    bool of_drill = drill_part_of(ctl_word(plan, "runbook")) != PART_NONE;
+
+    ctl_print(ctl,
+              of_drill ? "%s: what a drill would do now, with %s, at %s\n"
+                       : "%s: what `coordctl run %s` would do now at %s\n",
+              ctl_word(plan, "service"), ctl_word(plan, "runbook"), ctl_word(plan, "site"));
     print_steps(ctl, json_look(plan, "steps"));
 }
 

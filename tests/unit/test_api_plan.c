@@ -235,3 +235,27 @@ TEST_ON(the_price_of_force_names_each_loss, struct core *k)
         "only if PostgreSQL at site-c is stopped, and its writes may be lost: only if no newer server is "
         "left (all that was written since site-b was the primary is lost): ");
 }
+
+TEST_ON(a_statement_for_the_clone_is_never_offered_for_pasting, struct core *k)
+{
+    const struct api_node self = { .id = NODE_C, .allowed = &nothing_allowed };
+    struct service_config *config = &core_app(k)->config;
+
+    config->runbook_count = 3;
+    config->runbooks[0] = (struct runbook){ .name = "drill-isolated" };
+    config->runbooks[1] = (struct runbook){ .name = "drill-teardown" };
+    config->runbooks[2] = (struct runbook){ .name = "clean" };
+    for (unsigned i = 0; i < 3; i++) {
+        config->runbooks[i].step_count = 1;
+        config->runbooks[i].steps[0] = (struct takeover_step){
+            .name = "scrub", .action = "sql", .with = "{\"login\": \"db\", \"statement\": \"DELETE FROM t\"}"
+        };
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        struct json_t *plan = api_view_runbook(&k->state, APP, &self, &config->runbooks[i]);
+
+        assert_says(json_look_text(step_named(plan, "scrub"), "by_hand"), i < 2 ? "nothing: " : "DELETE FROM t");
+        assert_string_equal(json_look_text(plan, "site"), i < 2 ? "site-b" : "site-a");
+        json_free(plan);
+    }
+}

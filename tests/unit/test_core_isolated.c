@@ -1,6 +1,7 @@
 /* An isolated drill tests a clone of the standby, and its teardown follows whatever happens. */
 #include "core_drill_fixture.h"
 
+#include "core/plan.h"
 #include "core/stand_down.h"
 
 AROUND_EACH_TEST(leader_setup, core_teardown);
@@ -85,6 +86,21 @@ TEST_ON(a_failed_test_is_torn_down_and_what_is_left_is_told, struct core *k)
     assert_int_equal(drill(k)->phase, DRILL_FAILED);
     assert_non_null(strstr(phrase_say(drill(k)->detail).text, "step make_clone failed"));
     assert_true(core_event_says(k, EVENT_ALARM, "may have left something at site-b"));
+}
+
+TEST_ON(nobody_is_told_to_do_a_step_of_the_teardown_by_hand, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+    struct plan_wait wait;
+
+    config.runbooks[0] = (struct runbook){ .name = "drill-teardown", .step_count = 1, .steps = { config.takeover[1] } };
+    config.runbook_count = 1;
+    assert_accepted(core_configure(k, &config), k);
+    isolate(k);
+    fail_for_good(k, STEP_MAKE_CLONE);
+    teardown_begins(k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(wait.way_out, "if it hangs: coordctl skip");
 }
 
 TEST_ON(the_removal_of_a_step_with_the_longest_name_still_has_a_name, struct core *k)
