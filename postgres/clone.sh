@@ -43,7 +43,8 @@ drop() {
         find "$copy" -type d ! -perm -u=rwx -exec chmod u+rwx {} \; 2>/dev/null || true
         find "$copy" -mindepth 1 ! -path "$mark" -delete 2>/dev/null || sleep 0.1
     done
-    rm -rf "$copy" "$run" "$log"
+    rm -rf "$copy" "$run"
+    [ -d "$log" ] || rm -f "$log"
 }
 
 # --- the copy ---
@@ -191,6 +192,12 @@ configure_for_pods() {
     echo "hostssl all \"$role\" 127.0.0.2/32 scram-sha-256" >>"$copy/pg_hba.conf"
 }
 
+# Another socat may hold the port, and lead to production.
+relay_listens() {
+    local pid
+    pid=$(ss -Hltnp "src $listen" | grep -o 'pid=[0-9]*') && pid=${pid%%$'\n'*} && [ "/proc/${pid#pid=}/cwd" -ef "$copy" ]
+}
+
 # The password is replaced before the port opens. The relays work in $copy, so `drop` ends them.
 open_for_pods() {
     local password host=${listen%:*} port=${listen##*:} family=4 bits=32
@@ -203,8 +210,8 @@ open_for_pods() {
         run_inside setsid -f socat UNIX-LISTEN:../run/pods,fork,backlog=128 TCP4:127.0.0.1:5432,bind=127.0.0.2,nodelay
     ) </dev/null >>"$log" 2>&1 9<&-
     begin_wait
-    until [ -S "$run/pods" ] && ss -Hltnp "src $listen" | grep '"socat"' >/dev/null; do
-        [ "$(waited_s)" -lt 20 ] || fail "the clone cannot listen at $listen (drill_listen): is the port free, and the address this host's?"
+    until [ -S "$run/pods" ] && relay_listens; do
+        [ "$(waited_s)" -lt 20 ] && ! grep -qF 'E bind(' "$log" || fail "the clone cannot listen at $listen (drill_listen): is the port free, and the address this host's?"
         sleep 0.1
     done
     cat >"$run/pods.yaml" <<END
@@ -332,7 +339,8 @@ borrowed=$([ ! -L "$home" ] && ! mountpoint -q "$home" || echo yes)
 mkdir -p "$home"
 home=$(realpath "$home") copy=$home/data run=$home/run log=$home/log mark=$home/data/coord.clone
 foreign=$(find "$home" -mindepth 1 -maxdepth 1 ! -name data ! -name run ! \( -name log -type f \))
-[ -z "$foreign" ] || fail "$home is not for drills alone: ${foreign%%$'\n'*}"
+refuse_foreign() { [ -z "$foreign" ] || fail "$home is not for drills alone: move ${foreign%%$'\n'*} away"; }
+[[ $order = drop && -e $mark ]] || refuse_foreign # a step's stray file must not keep the copy running
 exec 9<"$home" # one at a time
 flock -n 9 || fail "another coord-clone is at work in $home"
 case $order in
@@ -348,6 +356,7 @@ make)
 drop)
     early=$(grep -sxF "$given_up" "$log") || true
     drop
+    refuse_foreign
     [ -n "$borrowed" ] || rmdir "$home" # the teardown also follows a `make` that was refused
     sync "${home%/*}/"
     left=$([ -n "$borrowed" ] || ls -d "$home" 2>/dev/null || true; processes)

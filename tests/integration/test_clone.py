@@ -1,5 +1,6 @@
 """coord-clone: a copy of the standby for a drill, promoted beside it. Nothing of the service notices, and nothing is left, whenever it is broken off."""
 import os
+import pwd
 import random
 import shutil
 import signal
@@ -237,6 +238,30 @@ class CloneTest(unittest.TestCase):
             self.assertRaisesRegex(psycopg2.OperationalError, "FATAL", psycopg2.connect, **{**login, **wrong})
         self.clone("drop")
         self.assertRaisesRegex(psycopg2.OperationalError, "refused", psycopg2.connect, **login)
+        self.assert_nothing_left()
+
+    def test_another_relay_on_its_port_does_not_pass_for_its_own(self):
+        self.primary.sql("CREATE ROLE shop LOGIN")
+        self.follow()
+        with socket.create_server(("127.0.0.9", 0)) as free:
+            port = free.getsockname()[1]
+        account = pwd.getpwuid(os.stat(self.standby.data).st_uid)  # only one's own processes are named by ss
+        with subprocess.Popen(["socat", f"TCP4-LISTEN:{port},bind=127.0.0.9,reuseaddr,fork", "/dev/null"], cwd="/",
+                              **({"user": account.pw_uid, "group": account.pw_gid} if os.geteuid() == 0 else {})) as other:
+            try:
+                self.refuses("make", "is the port free", pods=(f"127.0.0.9:{port}", "shop"))
+            finally:
+                other.kill()
+        self.assert_nothing_left()
+
+    def test_a_stray_file_does_not_keep_it_running(self):
+        self.clone("make")
+        stray = os.path.join(self.home, "result.txt")
+        run_as_account("touch", stray)
+        self.refuses("drop", f"move {stray} away")
+        self.assertEqual(os.listdir(self.home), ["result.txt"])
+        os.unlink(stray)
+        self.clone("drop")
         self.assert_nothing_left()
 
     def test_its_shared_memory_ends_with_its_processes(self):
