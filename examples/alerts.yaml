@@ -44,6 +44,12 @@ groups:
         annotations:
           summary: "{{ $labels.service }}: if its primary is lost now, nothing moves by itself"
           action: "coordctl why {{ $labels.service }}"
+      - alert: CoordFailoverOftenImpossible  # each good minute begins the ten minutes above anew
+        expr: changes((max by (service) (coord_failover_possible))[1h:1m]) >= 8
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.service }}: a failover has been impossible several times within an hour"
+          action: "coordctl events {{ $labels.service }}"
       - alert: CoordServiceWarning
         expr: max by (service) (coord_service_health unless on (instance) coord_leader_known == 0) == 1 and max by (service) (coord_failover_possible) == 1
         for: 15m

@@ -65,6 +65,20 @@ tests:
       - { series: 'coord_operations_ended_total{instance="b"}', values: '3x19 2 3x10' }
     alert_rule_test: *nobody
 
+  - name: a standby that is ready only now and then is a ticket
+    interval: 1m
+    input_series:
+      - { series: 'coord_failover_possible{service="app",instance="a"}', values: '0x8 1 0x8 1 0x8 1 0x8 1 0x8' }
+      - { series: 'coord_failover_possible{service="app",instance="cut-off"}', values: '0x50' }
+    alert_rule_test:
+      - { eval_time: 25m, alertname: CoordFailoverOftenImpossible }
+      - { eval_time: 45m, alertname: CoordFailoverImpossible }
+      - eval_time: 45m
+        alertname: CoordFailoverOftenImpossible
+        exp_alerts:
+          - exp_labels: { severity: ticket, service: app }
+            exp_annotations: { summary: "app: a failover has been impossible several times within an hour", action: "coordctl events app" }
+
   - name: a lockout or a forgotten pause is told before the next failure, not by it
     interval: 1m
     input_series:
