@@ -571,6 +571,8 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
         api_say(out, API_WARNING, "%s", promises->remark);
     if (out->health == API_OK && promises->lost_writes[0] != '\0')
         api_say(out, API_WARNING, "%s", promises->lost_writes);
+    else if (promises->lost_writes[0] != '\0')
+        text_add(out->summary, sizeof out->summary, "; and lost writes are saved at this node (docs/rejoin.md)");
 }
 
 void api_say_status(const struct api *api, service_id service, char *out, size_t capacity_bytes)

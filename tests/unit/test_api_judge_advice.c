@@ -241,3 +241,12 @@ TEST_ON(a_pause_does_not_send_the_operator_to_a_coordinator_that_may_run, struct
     k->state.members[state_member_slot(&k->state, NODE_A)].heard = false;
     assert_says(judge(k)->way_out, "or open its port, at site-a");
 }
+
+TEST_ON(another_warning_does_not_hide_lost_writes, struct core *k)
+{
+    const struct api_promises seen = { .serving = SERVING_BY_LOG, .lost_writes = "site-b had writes" };
+
+    assert_says(judge_with(k, seen)->summary, "site-b had writes");
+    core_app(k)->paused = true;
+    assert_says(judge_with(k, seen)->summary, "lost writes are saved at this node");
+}
