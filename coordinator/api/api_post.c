@@ -283,7 +283,7 @@ static const char *what_may_start(const struct state *s, const struct service *s
     if (svc->config.mode == MODE_SHADOW)
         return "no failover starts while its mode is shadow";
     return gate_abort_pause_left_ms(svc, now_ms) > 0 ? "a failover may start one minute after the last one was aborted"
-                                                     : "a failover may start";
+                                                     : "a failover may start, unless coordctl status names an obstacle";
 }
 
 void api_service_set(const struct api_call *c)

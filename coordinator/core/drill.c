@@ -201,7 +201,8 @@ void drill_waits(const struct state *s, service_id service, int64_t now_ms, char
     what[0] = '\0';
     if (!drill_active(d) && drill_owes_teardown(svc))
         text_set(what, capacity_bytes,
-                 "the teardown, which runs by itself when the primary serves and coordd runs at %s",
+                 "the teardown, which runs by itself a minute after a move or an abort, when the primary serves and "
+                 "coordd runs at %s",
                  state_site_name(s, d->away));
     if (!drill_active(d) || d->operation != 0)
         return;

@@ -28,7 +28,7 @@ void ctl_drill_say(const struct ctl *ctl, const struct json_t *drill)
     if (ctl_is(drill, "mode", "isolated") && json_look_bool(drill, "active"))
         ctl_print(ctl, ": the clone at %s %s", away,
                   strcmp(phase, "leaves") == 0 ? "is made and tested"
-                  : strcmp(phase, "away") == 0 ? "runs"
+                  : strcmp(phase, "away") == 0 ? "is kept"
                                                : "is removed");
     else if (strcmp(phase, "leaves") == 0)
         ctl_print(ctl, ": the service leaves %s for %s", home, away);

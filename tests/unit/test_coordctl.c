@@ -156,7 +156,7 @@ TEST(the_last_events_are_shown_and_those_of_a_while)
     assert_says(out, "it is paused 30 min longer, by ");
     assert_says(out, ": kernel update (coordctl resume app)\n");
     assert_int_equal(run("resume"), 0);
-    assert_string_equal(out, "app is resumed: a failover may start\n");
+    assert_string_equal(out, "app is resumed: a failover may start, unless coordctl status names an obstacle\n");
 }
 
 TEST(what_is_no_old_primary_is_not_made_a_standby)
