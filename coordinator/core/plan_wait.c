@@ -70,6 +70,21 @@ static void way_out(const struct state *s, const struct operation *op, enum step
     }
 }
 
+/* Somebody who is asked for an approval takes `skip` for the no, and the steps after it may be the ones that he fears. */
+static void way_past_a_person(const struct service *svc, const struct operation *op, const struct step_run *run,
+                              struct plan_wait *out)
+{
+    bool tried = phrase_given(&run->detail);
+
+    text_set(out->way_out, sizeof out->way_out,
+             "%scoordctl %s %" PRIu64 " %s; to go on with the next steps without it: coordctl skip %" PRIu64
+             " %s --reason \"WHY\"",
+             tried && plan_run_once(&svc->config, run) ? "only if it had no effect: " : "", tried ? "retry" : "approve",
+             op->id, run->name, op->id, run->name);
+    if (op->state == OPERATION_WORKING || op->state == OPERATION_PREPARING)
+        text_add(out->way_out, sizeof out->way_out, "; to stop them all: coordctl abort %" PRIu64, op->id);
+}
+
 static void wait_for_run(const struct state *s, const struct operation *op, const struct step_run *run,
                          struct plan_wait *out)
 {
@@ -88,9 +103,7 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
     if (run_held(run)) {
         out->what =
             phrase_of(PHRASE_WAIT_PERSON, "%s\t%s\t%s", run->name, state_site_name(s, run->site), last_try.facts);
-        text_set(out->way_out, sizeof out->way_out,
-                 "coordctl %s %" PRIu64 " %s, or coordctl skip %" PRIu64 " %s --reason \"WHY\"",
-                 phrase_given(&run->detail) ? "retry" : "approve", op->id, run->name, op->id, run->name);
+        way_past_a_person(svc, op, run, out);
         return;
     }
     if (run->step == STEP_SWITCH_OFF && plan_fence_stops(s, op)) {
@@ -108,7 +121,8 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
             text_add(out->way_out, sizeof out->way_out, ", or wait until %s gets the step", state_node_name(s, other));
         text_add(out->way_out, sizeof out->way_out, "; if that fails: ");
     } else if (!phrase_given(&run->detail)) { /* its first try is under way */
-        text_set(out->way_out, sizeof out->way_out, "wait; if it hangs: ");
+        text_set(out->way_out, sizeof out->way_out, "wait; if it hangs%s: ",
+                 plan_run_once(&svc->config, run) ? " (first see whether it has had its effect)" : "");
     } else if (run->step == STEP_PROMOTE) {
         text_set(out->way_out, sizeof out->way_out, WAIT_FOR_REPLAY);
     }

@@ -41,7 +41,7 @@ BY_SEEDS = {
         ('coordinator/core/plan_wait.c', 'switch (step->way) {', 'switch (step->way == PLAN_WAY_ELSEWHERE ? PLAN_WAY_SKIP : step->way) {')),
     'status_advises_to_approve_a_tried_step': Mutant(
         'status advises to approve a step that has been tried, and can only be retried',
-        ('coordinator/core/plan_wait.c', 'phrase_given(&run->detail) ? "retry" : "approve"', '"approve"')),
+        ('coordinator/core/plan_wait.c', 'tried ? "retry" : "approve"', '"approve"')),
     'once_is_retried': Mutant(
         'a step with `once` is repeated after a failed attempt, which may have had its effect',
         ('coordinator/core/fsm_step.c', '(then == ON_FAILURE_RETRY && !once)', 'then == ON_FAILURE_RETRY')),

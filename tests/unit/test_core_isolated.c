@@ -284,3 +284,20 @@ TEST_ON(a_clone_that_is_kept_does_not_hold_on_leave_back, struct core *k)
     finish(k);
     assert_int_equal(drill(k)->phase, DRILL_PASSED);
 }
+
+TEST_ON(a_person_who_is_asked_in_a_runbook_is_told_how_to_say_no, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+    struct plan_wait wait;
+
+    config.runbooks[0] = (struct runbook){ .name = "drill-teardown", .step_count = 1, .steps = { config.takeover[1] } };
+    config.runbooks[0].steps[0].approve = true;
+    config.runbook_count = 1;
+    assert_accepted(core_configure(k, &config), k);
+    isolate(k);
+    fail_for_good(k, STEP_MAKE_CLONE);
+    teardown_begins(k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(wait.way_out, "to go on with the next steps without it: coordctl skip");
+    assert_says(wait.way_out, "to stop them all: coordctl abort");
+}

@@ -361,7 +361,8 @@ TEST_ON(a_step_that_runs_once_is_no_ordinary_approval_in_a_later_operation, stru
     assert_true(core_event_says(k, EVENT_ALARM, "waits for a person: coordctl retry "));
     plan_wait(&k->state, core_operation(k), &wait);
     assert_says(phrase_say(wait.what).text, "see whether it had its effect");
-    assert_says(wait.way_out, "coordctl retry ");
+    assert_says(wait.way_out, "only if it had no effect: coordctl retry ");
+    assert_null(strstr(wait.way_out, "abort")); /* a takeover cannot be aborted */
     text_set(config.takeover[0].with, WITH_MAX_BYTES, "{\"program\": \"other\"}");
     assert_accepted(core_configure(k, &config), k);
     plan_wait(&k->state, core_operation(k), &wait);
