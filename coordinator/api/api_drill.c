@@ -38,7 +38,20 @@ struct json_t *api_view_drill(const struct state *s, service_id service, const s
     return o;
 }
 
-struct json_t *api_view_schedule(const struct service *svc, int64_t now_ms)
+/* What was wrong at a standby may be right at a primary. */
+static struct sentence say_finding(const struct state *s, const struct service *svc, unsigned i)
+{
+    struct sentence out = { "" };
+
+    for (uint32_t back = 1; api_incident(s, back) != NULL; back++)
+        if (api_incident(s, back)->service == svc - s->services &&
+            api_incident(s, back)->promoted_ms > svc->schedule.checked_ms)
+            text_set(out.text, sizeof out.text, "before the last move, so check again before you change anything: ");
+    text_add(out.text, sizeof out.text, "%s", phrase_say(svc->schedule.findings[i]).text);
+    return out;
+}
+
+struct json_t *api_view_schedule(const struct state *s, const struct service *svc, int64_t now_ms)
 {
     struct json_t *o = json_make_object(), *rows = json_make_array(), *findings = json_make_array();
 
@@ -55,7 +68,7 @@ struct json_t *api_view_schedule(const struct service *svc, int64_t now_ms)
         json_append(rows, one);
     }
     for (unsigned i = 0; i < svc->schedule.finding_count && i < FINDINGS_KEPT; i++)
-        json_append_text(findings, phrase_say(svc->schedule.findings[i]).text);
+        json_append_text(findings, say_finding(s, svc, i).text);
     json_put(o, "drills", rows);
     api_put_known(o, "score", svc->schedule.checked_ms != 0, schedule_score(svc->schedule.scored_count));
     json_put_int(o, "threshold", (int64_t)svc->config.drills.threshold);
@@ -63,14 +76,13 @@ struct json_t *api_view_schedule(const struct service *svc, int64_t now_ms)
     return o;
 }
 
-static void judge_schedule(const struct service *svc, int64_t now_ms, struct api_judgement *out)
+static void judge_schedule(const struct state *s, const struct service *svc, int64_t now_ms, struct api_judgement *out)
 {
     const char *mode = NULL;
 
     if (svc->schedule.finding_count > 0) {
         mode = "check";
-        text_add(out->summary, sizeof out->summary, "; the last check found: %s",
-                 phrase_say(svc->schedule.findings[0]).text);
+        text_add(out->summary, sizeof out->summary, "; the last check found: %s", say_finding(s, svc, 0).text);
     }
     for (unsigned i = 0; mode == NULL && i < SCHEDULE_ROWS; i++)
         if (schedule_row(svc, i, now_ms).overdue) {
@@ -103,7 +115,7 @@ void api_judge_drill(const struct state *s, service_id service, struct api_judge
         text_add(out->summary, sizeof out->summary, "; a drill has not moved the service back");
         api_way_out(out, "coordctl failback %s", svc->config.name);
     } else if (out->health == API_OK) {
-        judge_schedule(svc, s->now_ms, out);
+        judge_schedule(s, svc, s->now_ms, out);
     }
 }
 

@@ -229,7 +229,7 @@ void api_operation_act(const struct api_call *c);
 struct json_t *api_view_drill(const struct state *s, service_id service, const struct drill *d, int64_t now_ms);
 /* Adds what drills have to say to the judgement of a service. */
 void api_judge_drill(const struct state *s, service_id service, struct api_judgement *out);
-struct json_t *api_view_schedule(const struct service *svc, int64_t now_ms);
+struct json_t *api_view_schedule(const struct state *s, const struct service *svc, int64_t now_ms);
 void api_drill_check(const struct api_call *c);
 void api_drill_start(const struct api_call *c);
 void api_drill_stop(const struct api_call *c);

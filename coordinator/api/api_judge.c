@@ -554,6 +554,7 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
     api_judge_partner(s, &s->services[service], promises, out);
     if (out->health == API_OK && s->services[service].operation.state == OPERATION_WORKING)
         api_judge_runbook(s, &s->services[service].operation, out);
+    judge_left_sites(s, service, out); /* before the nodes' warnings, which status shows anyway */
     if (out->health == API_OK)
         api_judge_probes(s, service, now_ms, out);
     if (out->health == API_OK)
@@ -562,7 +563,6 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
         api_judge_links(s, &promises->links, s->services[service].primary, out);
     api_judge_executors(s, &s->services[service], out);
     api_judge_rejoins(s, &s->services[service], out);
-    judge_left_sites(s, service, out);
     if (out->health == API_OK)
         api_judge_other_standbys(s, &s->services[service], now_ms, out);
     api_judge_drill(s, service, out);

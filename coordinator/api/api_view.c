@@ -438,7 +438,7 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
     json_put(o, "operation",
              operation_active(&svc->operation) ? api_view_operation(s, &svc->operation, true, now_ms) : NULL);
     json_put(o, "drill", api_view_drill(s, service, &svc->drill, now_ms));
-    json_put(o, "schedule", api_view_schedule(svc, now_ms));
+    json_put(o, "schedule", api_view_schedule(s, svc, now_ms));
     json_put(o, "promises", view_promises(&promises));
     api_put_text(o, "requests", promises.requests);
     json_put_text(o, "names", promises.names != NULL && promises.names->text[0] != '\0' ? promises.names->text : NULL);

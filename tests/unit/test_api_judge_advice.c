@@ -250,3 +250,27 @@ TEST_ON(another_warning_does_not_hide_lost_writes, struct core *k)
     core_app(k)->paused = true;
     assert_says(judge_with(k, seen)->summary, "lost writes are saved at this node");
 }
+
+TEST_ON(a_finding_from_before_a_move_is_called_old, struct core *k)
+{
+    core_app(k)->schedule =
+        (struct schedule){ .checked_ms = 5, .finding_count = 1, .findings = { phrase_quote("bad") } };
+    k->state.incident_count = 1;
+    k->state.incidents[0] = (struct operation){ .service = APP, .promoted_ms = 4 };
+    assert_says(judge(k)->summary, "the last check found: bad");
+    k->state.incidents[0].promoted_ms = 6;
+    assert_says(judge(k)->summary, "check again before you change anything: bad");
+}
+
+TEST_ON(a_nodes_warning_does_not_hide_an_application_that_may_run_twice, struct core *k)
+{
+    struct api_trouble troubles[NODES_MAX] = { { .services = { true } } };
+    const struct api_promises seen = { .serving = SERVING_BY_LOG, .troubles = troubles };
+
+    text_set(core_app(k)->config.on_leave, NAME_MAX_BYTES, "stand-by");
+    core_app(k)->config.runbooks[0] = (struct runbook){ .name = "stand-by" };
+    core_app(k)->config.runbook_count = 1;
+    assert_says(judge_with(k, seen)->summary, "has a warning");
+    core_app(k)->leave_owed = 1u << B;
+    assert_says(judge_with(k, seen)->summary, "may still run at site-b");
+}
