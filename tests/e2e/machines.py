@@ -65,10 +65,12 @@ def a_fence_agent_that_hangs_is_ended_after_a_minute_and_asked_again(stage: Stag
 def a_node_that_stood_still_asks_the_log_before_it_switches_a_machine_off(stage: Stage) -> None:
     """Somebody may have aborted the failover meanwhile."""
     lab, b1 = stage.lab, stage.lab.node("site-b")
-    over = lab.work / "over"
+    over, calls = lab.work / "over", lab.make_directory("calls")
     frozen = f"grep -q '^State:.T' /proc/{lab.server('site-a').child.pid}/status"
-    freeze_site_a_with_an_agent(stage, f"while {frozen} && [ ! -e {over} ]; do sleep 0.1; done")
+    freeze_site_a_with_an_agent(stage, f"while {frozen} && [ ! -e {over} ]; do touch {calls}/waits; sleep 0.1; done")
     b1.await_log("step=switch_off site=site-a attempt=1", timeout_s=60)
+    # That line comes before the agent starts. An agent that starts after the stop may end when the node has asked the log already.
+    lab.until((calls / "waits").exists, 30, "the agent")
     os.kill(b1.child.pid, signal.SIGSTOP)
     over.touch()
     time.sleep(3)
