@@ -93,7 +93,7 @@ static void say_closed(struct ctl_page *page, const struct json_t *record)
     else
         ctl_page_text(page, "Clients could not write for about %s, from %s to %s UTC.", ctl_span(closed_ms).text,
                       from.text, ctl_utc(since_ms + closed_ms, false).text);
-    if (since_ms > 0 && is_kind(record, "failover"))
+    if (since_ms > 0 && phase_ms(record, "detection_ms") > 0)
         ctl_page_text(page,
                       "That counts from the last renewal of the old primary's lease. If it was only cut off, it took "
                       "writes for some seconds more; if its commits waited for a standby, the outage began earlier.");
@@ -141,8 +141,7 @@ static void say_lost(struct ctl_page *page, const struct json_t *record)
         ctl_page_text(page,
                       "Data lost: none seen. %s had all that %s was seen to have written. "
                       "Its last writes may be missing all the same. A rejoin by coord saves them, and coordctl status "
-                      "then says so "
-                      "(docs/rejoin.md).",
+                      "then says so (docs/rejoin.md).",
                       to, from);
     else
         ctl_page_text(

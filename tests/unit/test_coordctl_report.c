@@ -389,6 +389,17 @@ TEST(what_was_seen_lost_need_not_be_all)
     assert_says(out, "at least 1KiB");
 }
 
+TEST(the_outage_is_said_to_count_from_a_renewal_only_if_it_does)
+{
+    const char *record = "{\"closed_since_ms\":5,\"phases\":{\"detection_ms\":900},\"operation\":{\"kind\":"
+                         "\"failover\",\"past_no_return\":true}}";
+
+    make_page(record);
+    assert_says(out, "counts from the last renewal");
+    make_page(replaced(record, "900", "null")); /* the lease was still renewed after the verdict */
+    assert_null(strstr(out, "counts from the last renewal"));
+}
+
 TEST(a_move_that_was_given_up_is_not_called_done)
 {
     make_page("{\"operation\":{\"kind\":\"failover\",\"state\":\"done\",\"gave_way\":true}}");
