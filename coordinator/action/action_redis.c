@@ -139,7 +139,7 @@ static void by_hand(const void *with, const char *address, char *out, size_t cap
     const struct redis_keys *keys = with;
 
     (void)address;
-    /* A retry would find it promoted and succeed, and on_leave would then copy nothing over the only data. */
+    /* A retry would find it promoted and succeed, and on_leave would then copy the empty Redis over the only data. */
     text_set(out, capacity_bytes, "%sredis-cli -u URL %s",
              keys->command == REDIS_PROMOTE ? "if it is empty, skip the step FIRST; then " : "",
              keys->command == REDIS_FLUSH ? "EVAL \"" FLUSH "\" 0 DATABASE" : redis_commands[keys->command].typed);

@@ -240,7 +240,7 @@ static void on_name(struct route53_step *r)
                         r->address, r->a->config.name);
         return;
     }
-    /* It asks only for the site's own kind of address. */
+    /* action/names asks only for the site's own kind of address. */
     if (r->address != NULL && r->a->checks && r->serves && seen->count > 1) {
         step_end_failed(r->a, "%s has other addresses than %s, too: coordctl takeover %s", TEXT_SHORT(seen->name, 50),
                         r->address, r->a->config.name);
