@@ -88,19 +88,35 @@ TEST_ON(a_failed_test_is_torn_down_and_what_is_left_is_told, struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "may have left something at site-b"));
 }
 
-TEST_ON(nobody_is_told_to_do_a_step_of_the_teardown_by_hand, struct core *k)
+static struct plan_wait wait_of_a_teardown(struct core *k, bool approve)
 {
     struct service_config config = core_app(k)->config;
     struct plan_wait wait;
 
     config.runbooks[0] = (struct runbook){ .name = "drill-teardown", .step_count = 1, .steps = { config.takeover[1] } };
+    config.runbooks[0].steps[0].approve = approve;
     config.runbook_count = 1;
     assert_accepted(core_configure(k, &config), k);
     isolate(k);
     fail_for_good(k, STEP_MAKE_CLONE);
     teardown_begins(k);
     plan_wait(&k->state, core_operation(k), &wait);
+    return wait;
+}
+
+TEST_ON(nobody_is_told_to_do_a_step_of_the_teardown_by_hand, struct core *k)
+{
+    const struct plan_wait wait = wait_of_a_teardown(k, false);
+
     assert_says(wait.way_out, "if it hangs: coordctl skip");
+}
+
+TEST_ON(a_person_who_is_asked_in_a_runbook_is_told_how_to_say_no, struct core *k)
+{
+    const struct plan_wait wait = wait_of_a_teardown(k, true);
+
+    assert_says(wait.way_out, "to go on with the next steps without it: coordctl skip");
+    assert_says(wait.way_out, "to stop them all: coordctl abort");
 }
 
 TEST_ON(the_removal_of_a_step_with_the_longest_name_still_has_a_name, struct core *k)
@@ -283,21 +299,4 @@ TEST_ON(a_clone_that_is_kept_does_not_hold_on_leave_back, struct core *k)
     teardown_begins(k);
     finish(k);
     assert_int_equal(drill(k)->phase, DRILL_PASSED);
-}
-
-TEST_ON(a_person_who_is_asked_in_a_runbook_is_told_how_to_say_no, struct core *k)
-{
-    struct service_config config = core_app(k)->config;
-    struct plan_wait wait;
-
-    config.runbooks[0] = (struct runbook){ .name = "drill-teardown", .step_count = 1, .steps = { config.takeover[1] } };
-    config.runbooks[0].steps[0].approve = true;
-    config.runbook_count = 1;
-    assert_accepted(core_configure(k, &config), k);
-    isolate(k);
-    fail_for_good(k, STEP_MAKE_CLONE);
-    teardown_begins(k);
-    plan_wait(&k->state, core_operation(k), &wait);
-    assert_says(wait.way_out, "to go on with the next steps without it: coordctl skip");
-    assert_says(wait.way_out, "to stop them all: coordctl abort");
 }
