@@ -324,9 +324,9 @@ void api_get_incidents(const struct api_call *c)
         if (c->s->services[i].present && operation_active(&c->s->services[i].operation) &&
             (only == SERVICE_NONE || only == i))
             json_append(list, api_view_operation(c->s, &c->s->services[i].operation, false, api_now_ms(c->api)));
-    for (uint32_t back = 1; api_incident(c->s, back) != NULL; back++)
-        if (only == SERVICE_NONE || only == api_incident(c->s, back)->service)
-            json_append(list, api_view_operation(c->s, api_incident(c->s, back), false, c->s->now_ms));
+    for (uint32_t back = 1; state_ended(c->s, back) != NULL; back++)
+        if (only == SERVICE_NONE || only == state_ended(c->s, back)->service)
+            json_append(list, api_view_operation(c->s, state_ended(c->s, back), false, c->s->now_ms));
     json_put(body, "incidents", list);
     api_answer(c->x, 200, body);
 }

@@ -43,9 +43,9 @@ static struct sentence say_finding(const struct state *s, const struct service *
 {
     struct sentence out = { "" };
 
-    for (uint32_t back = 1; api_incident(s, back) != NULL; back++)
-        if (api_incident(s, back)->service == svc - s->services &&
-            api_incident(s, back)->promoted_ms > svc->schedule.checked_ms)
+    for (uint32_t back = 1; state_ended(s, back) != NULL; back++)
+        if (state_ended(s, back)->service == svc - s->services &&
+            state_ended(s, back)->promoted_ms > svc->schedule.checked_ms)
             text_set(out.text, sizeof out.text, "before the last move, so check again before you change anything: ");
     text_add(out.text, sizeof out.text, "%s", phrase_say(svc->schedule.findings[i]).text);
     return out;

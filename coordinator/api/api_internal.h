@@ -193,8 +193,6 @@ void api_warn_of_troubles(const struct state *s, const struct api_node *node, st
 void api_warn_of_clocks(const struct state *s, const struct api_node *node, struct json_t *warnings);
 
 /* api_report.c */
-/* The operations that have ended: `back` is 1 for the last one. NULL: it is not kept. */
-const struct operation *api_incident(const struct state *s, uint32_t back);
 /* An operation, ended or active; NULL when it is not kept. */
 const struct operation *api_find_operation(const struct state *s, operation_id id);
 /* The report of an operation, or of a service's present or last drill. `previous`: as in api_report_signed. Gives; NULL: nothing has this number. */

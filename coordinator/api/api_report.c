@@ -11,18 +11,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-const struct operation *api_incident(const struct state *s, uint32_t back)
-{
-    return back <= s->incident_count && back <= INCIDENTS_MAX
-               ? &s->incidents[(s->incident_count - back) % INCIDENTS_MAX]
-               : NULL;
-}
-
 /* Counts the operations that have ended in this cluster, from 1, so that a missing report shows. 0: it has not ended, or is not kept. */
 static uint32_t number_of(const struct state *s, operation_id id)
 {
-    for (uint32_t back = 1; api_incident(s, back) != NULL; back++)
-        if (api_incident(s, back)->id == id)
+    for (uint32_t back = 1; state_ended(s, back) != NULL; back++)
+        if (state_ended(s, back)->id == id)
             return s->incident_count - back + 1;
     return 0;
 }
@@ -34,7 +27,7 @@ const struct operation *api_find_operation(const struct state *s, operation_id i
     for (unsigned i = 0; id != 0 && i < s->service_end; i++)
         if (s->services[i].present && s->services[i].operation.id == id)
             return &s->services[i].operation;
-    return number != 0 ? api_incident(s, s->incident_count - number + 1) : NULL;
+    return number != 0 ? state_ended(s, s->incident_count - number + 1) : NULL;
 }
 
 /* A span, or -1 when one of its ends did not happen. */
@@ -235,13 +228,13 @@ static struct json_t *drill_record(const struct api *api, service_id service, co
     struct json_t *o = begin_record(api, service, previous), *moves = json_make_array();
 
     for (uint32_t back = INCIDENTS_MAX; back > 0; back--)
-        add_move(moves, s, d, api_incident(s, back));
+        add_move(moves, s, d, state_ended(s, back));
     if (operation_active(&s->services[service].operation)) /* past its point of no return it outlasts a stopped drill */
         add_move(moves, s, d, &s->services[service].operation);
     json_put(o, "drill", api_view_drill(s, service, d, api_now_ms(api)));
     json_put(o, "moves", moves);
     json_put_bool(o, "moves_forgotten",
-                  s->incident_count > INCIDENTS_MAX && api_incident(s, INCIDENTS_MAX)->ended_ms >= d->started_ms);
+                  s->incident_count > INCIDENTS_MAX && state_ended(s, INCIDENTS_MAX)->ended_ms >= d->started_ms);
     put_lines(o, s, d->id, INT64_MAX, belongs_to_drill, &(struct drill_of_service){ d, service });
     return o;
 }

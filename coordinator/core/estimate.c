@@ -16,8 +16,8 @@ int64_t estimate_step_ms(const struct state *s, const struct operation *op, cons
 {
     int64_t longest_ms = -1;
 
-    for (uint32_t back = 1; longest_ms < 0 && back <= s->incident_count && back <= INCIDENTS_MAX; back++) {
-        const struct operation *earlier = &s->incidents[(s->incident_count - back) % INCIDENTS_MAX];
+    for (uint32_t back = 1; longest_ms < 0 && state_ended(s, back) != NULL; back++) {
+        const struct operation *earlier = state_ended(s, back);
 
         for (const struct step_run *was = earlier->runs; was < earlier->runs + earlier->run_count; was++)
             if (was->state == RUN_DONE && same_sort(earlier, op) && text_equal(was->name, run->name) &&

@@ -360,6 +360,13 @@ bool state_is_sound(const struct state *s)
     return names_are_plain(s) && state_check(s, &err) == STATUS_OK;
 }
 
+const struct operation *state_ended(const struct state *s, uint32_t back)
+{
+    return back <= s->incident_count && back <= INCIDENTS_MAX
+               ? &s->incidents[(s->incident_count - back) % INCIDENTS_MAX]
+               : NULL;
+}
+
 struct operation *state_incident(struct state *s, operation_id id)
 {
     for (unsigned i = 0; i < INCIDENTS_MAX; i++)

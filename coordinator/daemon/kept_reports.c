@@ -260,7 +260,7 @@ static operation_id next_due(const struct kept_reports *k, const struct state *s
     operation_id due = oldest_pushed_out(k, s);
 
     for (uint32_t back = kept; due == 0 && back > 0; back--) {
-        const struct operation *op = &s->incidents[(s->incident_count - back) % INCIDENTS_MAX];
+        const struct operation *op = state_ended(s, back);
 
         /* An early report lacks what happens later, but is better than none. */
         if (back > INCIDENTS_MAX / 2 ? !is_there(k, op->id) : is_due(k, op->id, op->ended_ms, now_ms))
