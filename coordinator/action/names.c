@@ -59,7 +59,7 @@ struct watched {
     service_id service;
     uint64_t config_version;
     site_id primary;
-    epoch_t moved_epoch;  /* with which the service came to that site; 0: this node has not seen that */
+    epoch_t moved_epoch;  /* with which the service came to that site; 0: that move is not known any more */
     operation_id awaited; /* the last operation that DNS had to follow */
     int64_t changed_us;   /* when one of the three above last changed */
     int64_t spread_us;    /* until then DNS may lag behind a move */
@@ -435,6 +435,7 @@ void names_on_state(struct names *n)
         struct watched *w = &n->services[i];
         site_id primary = svc->present ? svc->primary : SITE_NONE;
         bool moved = service_awaits(svc, FOLLOWED_DNS) && svc->operation.id != w->awaited;
+        const struct operation *move;
 
         if (w->seen != svc->operation.id && w->look == NULL) /* a check drill must not find an answer of minutes ago */
             begin_anew(w);
@@ -444,8 +445,9 @@ void names_on_state(struct names *n)
         w->config_version = svc->config_version;
         if (w->primary != primary)
             w->moved_epoch = 0;
-        if (svc->operation.to == primary && svc->operation.new_epoch != 0)
-            w->moved_epoch = svc->operation.new_epoch;
+        move = state_last_move(s, (service_id)i);
+        if (move != NULL && move->to == primary)
+            w->moved_epoch = move->new_epoch;
         w->primary = primary;
         w->awaited = moved ? svc->operation.id : w->awaited;
         w->changed_us = clock_now_us();

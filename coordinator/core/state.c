@@ -367,6 +367,15 @@ const struct operation *state_ended(const struct state *s, uint32_t back)
                : NULL;
 }
 
+const struct operation *state_last_move(const struct state *s, service_id service)
+{
+    const struct operation *op = &s->services[service].operation;
+
+    for (uint32_t back = 1; op != NULL && (op->service != service || op->new_epoch == 0); back++)
+        op = state_ended(s, back);
+    return op;
+}
+
 struct operation *state_incident(struct state *s, operation_id id)
 {
     for (unsigned i = 0; i < INCIDENTS_MAX; i++)

@@ -184,6 +184,8 @@ service_id state_service(const struct state *s, const char *name);
 struct operation *state_incident(struct state *s, operation_id id);
 /* The operations that have ended: `back` is 1 for the last one. NULL: it is not kept. */
 const struct operation *state_ended(const struct state *s, uint32_t back);
+/* The service's latest operation that promoted a standby, ended or not. NULL: none is kept. */
+const struct operation *state_last_move(const struct state *s, service_id service);
 const char *state_site_name(const struct state *s, site_id site); /* "none" for SITE_NONE */
 const char *state_node_name(const struct state *s, node_id node); /* "none" for 0 */
 bool state_site_is_primary(const struct state *s, site_id site);  /* of any service */

@@ -319,6 +319,19 @@ TEST(a_sentinel_from_an_earlier_stay_at_the_site_does_not_count)
     assert_says(look()->text, "is not set for site-b");
 }
 
+TEST(a_node_that_starts_after_the_move_knows_which_sentinels_are_old)
+{
+    text_set(app()->config.takeover[1].action, NAME_MAX_BYTES, "route53_sets");
+    mark(&knot, "site-b");
+    mark(&bind_server, "site-b");
+    app()->primary = B;
+    app()->operation = (struct operation){ .id = 6, .kind = OPERATION_RUNBOOK, .to = B, .state = OPERATION_DONE };
+    applied->incidents[0] = (struct operation){ .id = 4, .to = B, .state = OPERATION_DONE, .new_epoch = 4 };
+    applied->incidents[1] = (struct operation){ .id = 5, .service = 1, .to = A, .new_epoch = 5 };
+    applied->incident_count = 2;
+    assert_says(look()->text, "is not set for site-b");
+}
+
 TEST(a_service_that_changes_during_a_look_is_looked_at_again)
 {
     names_on_state(names);
