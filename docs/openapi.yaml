@@ -796,6 +796,7 @@ components:
             score: { type: [ integer, "null" ], description: "of the last check, of 100" }
             threshold: { type: integer, description: "below it no failover starts by itself" }
             findings: { type: array, items: { type: string }, description: "the first nine of the last check" }
+            moved_since: { type: boolean, description: "the service has moved since the last check, so its findings may no longer hold" }
         health: { type: string, enum: [ ok, warning, critical ], description: "what a person should feel: ok; no failover possible now; down or moving" }
         summary: { type: string, description: "one line: what is, what it waits for" }
         way_out: { type: [ string, "null" ], description: "the command that ends the wait" }

@@ -39,15 +39,20 @@ struct json_t *api_view_drill(const struct state *s, service_id service, const s
 }
 
 /* What was wrong at a standby may be right at a primary. */
+static bool moved_since_check(const struct state *s, const struct service *svc)
+{
+    const struct operation *move = state_last_move(s, (service_id)(svc - s->services));
+
+    return move != NULL && move->promoted_ms > svc->schedule.checked_ms;
+}
+
 static struct sentence say_finding(const struct state *s, const struct service *svc, unsigned i)
 {
-    struct sentence out = { "" };
+    struct sentence out;
 
-    for (uint32_t back = 1; state_ended(s, back) != NULL; back++)
-        if (state_ended(s, back)->service == svc - s->services &&
-            state_ended(s, back)->promoted_ms > svc->schedule.checked_ms)
-            text_set(out.text, sizeof out.text, "before the last move, so check again before you change anything: ");
-    text_add(out.text, sizeof out.text, "%s", phrase_say(svc->schedule.findings[i]).text);
+    text_set(out.text, sizeof out.text, "%s%s",
+             moved_since_check(s, svc) ? "before the last move, so check again before you change anything: " : "",
+             phrase_say(svc->schedule.findings[i]).text);
     return out;
 }
 
@@ -73,6 +78,7 @@ struct json_t *api_view_schedule(const struct state *s, const struct service *sv
     api_put_known(o, "score", svc->schedule.checked_ms != 0, schedule_score(svc->schedule.scored_count));
     json_put_int(o, "threshold", (int64_t)svc->config.drills.threshold);
     json_put(o, "findings", findings);
+    json_put_bool(o, "moved_since", moved_since_check(s, svc));
     return o;
 }
 
@@ -92,7 +98,8 @@ static void judge_schedule(const struct state *s, const struct service *svc, int
     if (mode == NULL)
         return;
     out->health = API_WARNING;
-    api_way_out(out, "%s", svc->schedule.finding_count > 0 ? "fix the finding, then " : "");
+    api_way_out(out, "%s",
+                svc->schedule.finding_count > 0 && !moved_since_check(s, svc) ? "fix the finding, then " : "");
     if (drill_active(&svc->drill)) /* another would be refused */
         text_add(out->way_out, sizeof out->way_out, "see what drill %" PRIu64 " waits for: coordctl drill status %s",
                  svc->drill.id, svc->config.name);

@@ -134,11 +134,12 @@ static void look_at_schedule(struct survey *d)
     const struct json_t *schedule = json_look(service_in(d, d->first), "schedule");
     const struct json_t *findings = json_look(schedule, "findings"), *rows = json_look(schedule, "drills");
     const char *service = d->ctl->service;
+    const char *first = json_look_bool(schedule, "moved_since") ? "" : "fix the finding, then ";
     struct ctl_text there = d->ctl->site != NULL ? ctl_format(" --site %s", d->ctl->site) : ctl_format("%s", "");
 
     for (size_t i = 0; json_item_text(findings, i) != NULL; i++)
         add(d, false, "the last check found", json_item_text(findings, i),
-            ctl_format("fix the finding, then coordctl drill start %s --mode check%s", service, there.text).text);
+            ctl_format("%scoordctl drill start %s --mode check%s", first, service, there.text).text);
     for (size_t i = 0; i < json_item_count(rows); i++) {
         const char *mode = ctl_word(json_item(rows, i), "mode");
 

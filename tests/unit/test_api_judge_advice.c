@@ -256,10 +256,12 @@ TEST_ON(a_finding_from_before_a_move_is_called_old, struct core *k)
     core_app(k)->schedule =
         (struct schedule){ .checked_ms = 5, .finding_count = 1, .findings = { phrase_quote("bad") } };
     k->state.incident_count = 1;
-    k->state.incidents[0] = (struct operation){ .service = APP, .promoted_ms = 4 };
+    k->state.incidents[0] = (struct operation){ .service = APP, .new_epoch = 2, .promoted_ms = 4 };
     assert_says(judge(k)->summary, "the last check found: bad");
+    assert_says(judge(k)->way_out, "fix the finding, then coordctl drill start");
     k->state.incidents[0].promoted_ms = 6;
     assert_says(judge(k)->summary, "check again before you change anything: bad");
+    assert_string_equal(judge(k)->way_out, "coordctl drill start app --mode check");
 }
 
 TEST_ON(a_nodes_warning_does_not_hide_an_application_that_may_run_twice, struct core *k)

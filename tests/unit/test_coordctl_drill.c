@@ -241,6 +241,18 @@ TEST(a_check_with_findings_is_exit_1_in_json_too)
     assert_says(err, "BLOCKS   it is paused");
 }
 
+TEST(a_finding_from_before_a_move_is_checked_again_and_not_fixed)
+{
+    api_fixture_begin(FIXTURE_NO_DNS);
+    assert_int_equal(run("drill", "start", "--mode", "check"), 1);
+    assert_says(out, "way out: fix the finding, then coordctl drill start app --mode check");
+    assert_int_equal(run("promote", "site-b", "--no-wait"), 0);
+    await("status", "before the last move");
+    assert_int_equal(run("drill", "check"), 1);
+    assert_says(out, "way out: coordctl drill start app --mode check");
+    assert_null(strstr(out, "fix the finding"));
+}
+
 TEST(a_node_that_does_not_answer_is_exit_3)
 {
     assert_int_equal(run("-S", "/nonexistent/s", "drill", "check", "app"), 3);
