@@ -28,7 +28,7 @@ def a_synchronous_site_that_is_cut_off_is_replaced_under_its_lease_and_loses_not
     lab.server("site-a").execute("SELECT pg_reload_conf()")
     stage.moved()
     report = lab.node("site-b").ctl("report", str(stage.operations()[0]["id"]))
-    stage.expect(report["operation"]["certificate"] == "ACK_FENCE" and report["lost_bytes"] == 0, "the report names ACK_FENCE, and no loss")
+    stage.expect(report["operation"]["certificate"] == "ACK_FENCE" and report["lost_bytes"] == 0 and report["synchronous"], "the report names ACK_FENCE, and no loss")
     nothing_is_lost(stage)
 
 
