@@ -41,7 +41,10 @@ static const char *const commands[] = { "promote", "ping", "flush", "follow", NU
 #define NEVER_LINKED INFO_HAS("since_seconds:%-1")
 #define HAS_COPY FAIL_IF(NEVER_LINKED, "no link to its primary since its start")
 #define EMPTY "has no copy" /* a replica that has loaded its own dump has one */
-#define NOT_EMPTY READS_INFO FAIL_IF(NEVER_LINKED " and not " INFO_HAS(":keys="), EMPTY)
+/* Also after a person has promoted it: a retry must not succeed then, or on_leave would copy it over the only data. */
+#define HAS_RECEIVED_NOTHING "(i:find('since_seconds:%-1') or i:find('nd_repl_offset:1%s'))"
+#define NOT_EMPTY                                                                                                      \
+    READS_INFO "local i=redis.pcall('INFO') " FAIL_IF(HAS_RECEIVED_NOTHING " and not i:find(':keys=')", EMPTY)
 #define QUOTES_LOGIN                                                                                                   \
     "AUTH failed: ERR unknown" /* a server that does not know that command quotes the password after it */
 #define NO_EVAL "redis.pcall(" /* "unknown command" quotes the script; only the end of that error is kept */
@@ -139,7 +142,7 @@ static void by_hand(const void *with, const char *address, char *out, size_t cap
     const struct redis_keys *keys = with;
 
     (void)address;
-    /* A retry would find it promoted and succeed, and on_leave would then copy the empty Redis over the only data. */
+    /* Once the application has written a key there, a retry succeeds. */
     text_set(out, capacity_bytes, "%sredis-cli -u URL %s",
              keys->command == REDIS_PROMOTE ? "if it is empty, skip the step FIRST; then " : "",
              keys->command == REDIS_FLUSH ? "EVAL \"" FLUSH "\" 0 DATABASE" : redis_commands[keys->command].typed);

@@ -88,6 +88,8 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
         self.assertEqual(self.ask(empty, "CONFIG", "SET", "replica-serve-stale-data", "no"), "OK")
         self.assertIn("Redis is empty", self.do("promote", self.url(empty))[1])
         self.assertIn("role:slave", self.ask(empty, "INFO"))
+        self.assertEqual(self.ask(empty, "REPLICAOF", "NO", "ONE"), "OK")  # by a person, who has not skipped the step yet
+        self.assertIn("Redis is empty", self.do("promote", self.url(empty))[1])
         for stale in ("yes", "no"):  # these load the first replica's dump; the second refuses plain scripts
             restarted = self.start(f"replicaof 127.0.0.1 {free_port()}")
             self.assertEqual(self.ask(restarted, "CONFIG", "SET", "replica-serve-stale-data", stale), "OK")
