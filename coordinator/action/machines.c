@@ -15,6 +15,7 @@
 #define AGAIN_MS 30000 /* while an agent fails or none is configured, so that a repair shows soon */
 #define REST_MS 600000
 #define WHY_MAX_BYTES 100
+#define UNDATED INT64_MAX /* an OFF that came while this node was behind */
 
 struct machines {
     struct machines_config config;
@@ -27,6 +28,7 @@ struct machines {
     char why[ALLOWED_PROGRAMS_MAX][WHY_MAX_BYTES]; /* the agent fails; "": it works, as far as is known */
     machine_id named[ALLOWED_PROGRAMS_MAX];        /* in the agent's last answer */
     bool off[ALLOWED_PROGRAMS_MAX];                /* the agent has said so in this round */
+    int64_t off_since_ms[ALLOWED_PROGRAMS_MAX];    /* the log's time at its first OFF after the last ON; 0: none */
     void (*closed)(void *ctx);                     /* NULL: not closing */
     void *closed_ctx;
 };
@@ -80,6 +82,32 @@ static bool ends_a_live_primary(const struct machines *m, const char *program)
     return false;
 }
 
+/* A lease is still live when its machine has just lost power, so only a later renewal disproves an OFF. A node that is behind would take earlier renewals for later ones. */
+static void date_offs(struct machines *m)
+{
+    for (unsigned i = 0; i < m->config.allowed->program_count; i++)
+        if (m->off_since_ms[i] == UNDATED && m->config.is_current(m->config.ctx))
+            m->off_since_ms[i] = m->config.state(m->config.ctx)->now_ms;
+}
+
+static void note_power(struct machines *m, unsigned place, enum power power)
+{
+    if (power == POWER_ON)
+        m->off_since_ms[place] = 0;
+    else if (power == POWER_OFF && m->off_since_ms[place] == 0)
+        m->off_since_ms[place] = UNDATED;
+    date_offs(m);
+}
+
+bool machines_disproved(const struct machines *m, service_id service, site_id site,
+                        const struct allowed_program *program)
+{
+    const struct service *svc = &m->config.state(m->config.ctx)->services[service];
+    int64_t off_since_ms = m->off_since_ms[program - m->config.allowed->programs];
+
+    return off_since_ms != 0 && svc->lease.site == site && svc->renewed_ms > off_since_ms;
+}
+
 static void go_on(struct machines *m);
 
 static void on_status(void *ctx, const struct child_result *result, const struct error *err)
@@ -92,6 +120,7 @@ static void on_status(void *ctx, const struct child_result *result, const struct
     m->child = NULL;
     m->named[m->place - 1] = fence_program_machine(result);
     m->off[m->place - 1] = fence_program_reads(result) == POWER_OFF;
+    note_power(m, m->place - 1, fence_program_reads(result));
     fence_program_said(program, result, said, sizeof said);
     text_set(why, WHY_MAX_BYTES, "%s",
              err != NULL                                    ? err->text
@@ -107,13 +136,14 @@ static void on_status(void *ctx, const struct child_result *result, const struct
     go_on(m);
 }
 
-/* A number that changes with the configuration and with each primary's site and machine: a pod that was replaced has another id. */
+/* A number that changes with the configuration and with each primary's epoch and machine: a pod that was replaced has another id, and the OFF of a machine that has
+ * booted since must not count against its agent. */
 static uint64_t subject_of(const struct state *s)
 {
     uint64_t sum = s->config_version;
 
     for (unsigned i = 0; i < s->service_end; i++)
-        sum = (sum * 31 + s->services[i].lease.enforcement.machine) * 31 + s->services[i].lease.site;
+        sum = (sum * 31 + s->services[i].lease.enforcement.machine) * 31 + s->services[i].lease.epoch;
     return sum;
 }
 
@@ -122,6 +152,7 @@ static void on_timer(uv_timer_t *timer)
     struct machines *m = timer->data;
     uint64_t subject = subject_of(m->config.state(m->config.ctx));
 
+    date_offs(m);
     if (subject == m->subject && clock_now_us() < m->due_us) {
         ASSERT(uv_timer_start(timer, on_timer, TURN_MS, 0) == 0);
         return;
@@ -183,8 +214,15 @@ void machines_lack(const struct machines *m, action_lack emit, void *ctx)
                 text_set(lack.what, sizeof lack.what, "a failover could not switch %s off: %s%s",
                          state_site_name(s, at->site), astray != NULL ? "its agent " : "",
                          astray != NULL ? astray : m->why[p]);
-                text_set(lack.fix, sizeof lack.fix, "mend %s: ask it for the status here (docs/switch-off.md)",
-                         program->run[0]);
+                if (astray != NULL) /* either of the two may be wrong */
+                    text_set(lack.fix, sizeof lack.fix,
+                             "ask program %s for the status here, and compare its id with the file `machine_id` of the "
+                             "node at %s (docs/switch-off.md)",
+                             program->name, state_site_name(s, at->site));
+                else
+                    text_set(lack.fix, sizeof lack.fix,
+                             "mend %s or its options: ask it for the status here (docs/switch-off.md)",
+                             program->run[0]);
                 emit(ctx, &s->services[i].config, &lack);
             }
 }

@@ -16,12 +16,16 @@ struct machines_config { /* all borrowed until closed */
     const struct allowed *allowed;
     site_id (*own)(void *ctx); /* the node's site; SITE_NONE: not known yet */
     const struct state *(*state)(void *ctx);
+    bool (*is_current)(void *ctx); /* that state lacks no entry of the leader, as far as the node can tell */
     void *ctx;
 };
 
 struct machines *machines_create(const struct machines_config *config);
 /* Calls `emit` for each site whose agent failed, named the wrong machine or called a running primary off, when it was last asked. */
 void machines_lack(const struct machines *m, action_lack emit, void *ctx);
+/* The agent `program`, one of config.allowed's, has said OFF and not ON since, and `site` has renewed this service's lease after that. */
+bool machines_disproved(const struct machines *m, service_id service, site_id site,
+                        const struct allowed_program *program);
 /* `closed` fires once, later; `m` is gone then. */
 void machines_close(struct machines *m, void (*closed)(void *ctx), void *ctx);
 

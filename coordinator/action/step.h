@@ -46,6 +46,8 @@ struct step_env {
     bool (*checks_repeat)(void *ctx, service_id service, int64_t since_us); /* as checks_repeat() */
     /* plan_switch_off_objection() or plan_watchdog_objection() as of now. */
     const char *(*switch_off_objection)(void *ctx, const struct attempt *a);
+    /* machines_disproved() for the attempt's service and site. */
+    bool (*agent_is_disproved)(void *ctx, const struct attempt *a, const struct allowed_program *program);
     bool (*has_just_woken)(void *ctx); /* node_has_just_woken() */
     /* switchover_target_ready() as of now. */
     bool (*target_is_ready)(void *ctx, const struct attempt *a);

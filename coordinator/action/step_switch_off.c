@@ -2,6 +2,7 @@
  * has reported. Fence: `off`. Verify: `status` must read off, since an accepted order proves nothing.
  * Attempts take the site's two levels in turn. The agents of one level run at the same time. The level ends as soon as one agent reads the holder's
  * machine as off. Otherwise every agent must read off, since a machine runs on any one of its power supplies.
+ * An agent that said OFF while the primary ran may stand for one such supply, and proves nothing by itself.
  * The step `watchdog` only gives the order, at the machine itself, where nothing can read the reset back. */
 #include <inttypes.h>
 #include <string.h>
@@ -20,6 +21,7 @@ static const char *const orders[PHASE_DONE] = { "status", "off", "status" };
 struct device {
     struct switch_off *level;
     const struct allowed_program *program;
+    bool disproved; /* it said OFF while the primary ran */
     enum phase phase;
     struct child *child; /* NULL: it has ended */
 };
@@ -100,7 +102,7 @@ static void on_ended(void *ctx, const struct child_result *result, const struct 
     } else if (d->phase == (o->a->step == STEP_WATCHDOG ? PHASE_FENCE : PHASE_VERIFY)) {
         d->phase = PHASE_DONE;
         o->done_count++;
-        if (named != 0 && named == o->a->machine) {
+        if (named != 0 && named == o->a->machine && !d->disproved) {
             o->proven = true;
             cancel(o->a);
         }
@@ -133,6 +135,7 @@ void step_switch_off(struct attempt *a)
     const struct site_config *old = step_site(a);
     struct allowed_lack lack;
     struct switch_off *o;
+    unsigned disproved_count = 0;
     bool second;
 
     if (old == NULL)
@@ -150,6 +153,14 @@ void step_switch_off(struct attempt *a)
             step_end_failed(a, "%s: %s", lack.what, lack.fix);
             return;
         }
+        o->devices[i].disproved =
+            a->step == STEP_SWITCH_OFF && a->env->agent_is_disproved(a->env->ctx, a, o->devices[i].program);
+        disproved_count += o->devices[i].disproved;
+    }
+    if (disproved_count == o->count) {
+        step_end_failed(a, "%s said OFF while the primary ran, so it proves nothing: it may point at another machine",
+                        o->devices[0].program->name);
+        return;
     }
     for (unsigned i = 0; i < o->count; i++)
         ask(&o->devices[i], PHASE_CHECK);

@@ -66,6 +66,13 @@ void daemon_say_missing(struct daemon *d)
     d->missing_said = s->config_version;
 }
 
+static bool is_current(void *ctx)
+{
+    const struct daemon *d = ctx;
+
+    return !d->closing && node_knows_leader(&d->node) && !node_was_away(&d->node) && node_behind_ms(&d->node) == 0;
+}
+
 /* A node that still applies its old log, or has just woken, would tell of outages that are long over. */
 static bool leads(void *ctx, int64_t *now_ms)
 {
@@ -105,6 +112,7 @@ void daemon_watch_open(struct daemon *d, const struct child_config *child)
                                               .allowed = &d->config->allowed,
                                               .own = own_site,
                                               .state = daemon_state,
+                                              .is_current = is_current,
                                               .ctx = d };
     const struct checks_config checks = { .loop = &d->loop,
                                           .exec = d->exec,

@@ -26,7 +26,7 @@ def a_machine_that_stands_still_is_switched_off_before_the_other_site_takes_over
     stage.expect(machine.is_off(), "the machine of site-a is off")
 
 
-def freeze_site_a_with_an_agent(stage: Stage, prelude: str = "") -> None:
+def give_site_a_an_agent(stage: Stage, prelude: str = "") -> None:
     """The agent is fence_pids. It runs `prelude` before it does what it is asked."""
     lab, b1 = stage.lab, stage.lab.node("site-b")
     agent, pids, machine_id = shutil.copy(Path(__file__).with_name("fence_pids"), lab.work), lab.work / "pids", lab.work / "machine-id"
@@ -38,6 +38,11 @@ def freeze_site_a_with_an_agent(stage: Stage, prelude: str = "") -> None:
     edit(b1.config_file, "programs:\n", "programs:\n" + line)
     b1.start()
     fence_site_a_by(stage, "kill-site-a", machine_id)
+
+
+def freeze_site_a_with_an_agent(stage: Stage, prelude: str = "") -> None:
+    lab, pids = stage.lab, stage.lab.work / "pids"
+    give_site_a_an_agent(stage, prelude)
 
     def freeze() -> int:
         moment = lab.a.freeze()
@@ -51,6 +56,21 @@ def a_new_fence_method_is_one_program_and_one_line_of_a_nodes_file(stage: Stage)
     freeze_site_a_with_an_agent(stage)
     moved_by_device(stage)
     stage.expect(not stage.lab.processes.of_site("site-a"), "no process of site-a is left")
+
+
+@scenario(timing={"ttl": "120s"})
+def an_agent_that_said_off_while_the_primary_ran_is_not_believed(stage: Stage) -> None:
+    lab, b1 = stage.lab, stage.lab.node("site-b")
+    give_site_a_an_agent(stage)
+    (lab.work / "pids").write_text("", encoding="utf-8")
+    edit(lab.services_file, "120s", "121s")  # the agents are asked after each change
+    b1.ctl_text("apply", "-f", str(lab.services_file))
+    lab.until(lambda: "says OFF while the primary runs" in b1.ctl_text("status"), 60, "a warning about the agent")
+    before = b1.service()["lease"]["renewed_index"]
+    lab.until(lambda: b1.service()["lease"]["renewed_index"] > before, 60, "a renewal")
+    lab.with_nothing_under_way(lab.a.freeze)
+    lab.until(lambda: "so it proves nothing" in b1.ctl_text("status"), 60, "a failover that waits")
+    stage.expect(b1.service()["primary"] == "site-a", "site-b is not promoted")
 
 
 @scenario(suite="on-call", timing={"ttl": "120s"})

@@ -110,6 +110,14 @@ void only_the_holders_own_machine_is_a_proof(void **state)
     switches_off("dummy");
     assert_int_equal(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A)->machine, 0); /* it ignores its plug */
     assert_int_equal(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A)->machine, lease->enforcement.machine);
+    disproved_agents = "dummy naming"; /* `naming` no longer ends its level alone */
+    text(site->switch_off_else[0], NAME_MAX_BYTES, "good");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "dummy said OFF while the primary ran");
+    assert_int_equal(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A)->machine, 0);
+    disproved_agents = "dummy good naming";
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "dummy said OFF while the primary ran");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "good said OFF while the primary ran");
+    disproved_agents = "";
     lease->enforcement.machine++;
     switches_off("naming");
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "naming points at another machine");

@@ -329,6 +329,15 @@ static void wake(void *ctx)
 
 unsigned leaderless_asks;
 
+const char *disproved_agents = "";
+
+static bool agent_is_disproved(void *ctx, const struct attempt *a, const struct allowed_program *program)
+{
+    (void)ctx;
+    (void)a;
+    return strstr(disproved_agents, program->name) != NULL;
+}
+
 static const char *objects_to_switch_off(void *ctx, const struct attempt *a)
 {
     (void)ctx;
@@ -359,6 +368,7 @@ struct rig_node *make_node(node_id self, const struct local_server *local, uint3
                                      .locals = local,
                                      .local_count = 1,
                                      .switch_off_objection = objects_to_switch_off,
+                                     .agent_is_disproved = agent_is_disproved,
                                      .has_just_woken = has_just_woken,
                                      .target_is_ready = target_is_ready,
                                      .promotion_objection = objects_to_promotion,

@@ -41,6 +41,21 @@ static site_id own(void *ctx)
     return B;
 }
 
+static bool behind;
+
+static bool is_current(void *ctx)
+{
+    (void)ctx;
+    return !behind;
+}
+
+static const struct machines_config config = { .loop = &loop,
+                                               .child = { .supervise_path = SUPERVISE_PATH },
+                                               .allowed = &allowed,
+                                               .own = own,
+                                               .state = state_now,
+                                               .is_current = is_current };
+
 static void on_lack(void *ctx, const struct service_config *service, const struct allowed_lack *lack)
 {
     (void)ctx;
@@ -57,17 +72,32 @@ static void await_lack(const struct machines *m, const char *text)
     }
 }
 
+/* One service, at the sites A and B. */
+static void begin(void)
+{
+    assert_int_equal(uv_loop_init(&loop), 0);
+    memset(applied, 0, sizeof *applied);
+    applied->service_end = 1;
+    applied->services[0].present = true;
+    applied->services[0].config.site_count = 2;
+    applied->services[0].config.sites[B].site = B;
+}
+
+static void end(struct machines *m)
+{
+    bool closed = false;
+
+    machines_close(m, set_flag, &closed);
+    while (!closed)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
 TEST(one_that_does_not_answer_is_told_before_it_is_needed)
 {
     static const char *const programs[] = { "off-a", "own", "off-c" };
     struct service *svc = &applied->services[0], *other = svc + 1;
-    const struct machines_config config = { .loop = &loop,
-                                            .child = { .supervise_path = SUPERVISE_PATH },
-                                            .allowed = &allowed,
-                                            .own = own,
-                                            .state = state_now };
     struct machines *m;
-    bool closed = false;
 
     assert_int_equal(uv_loop_init(&loop), 0);
     m = machines_create(&config);
@@ -89,39 +119,26 @@ TEST(one_that_does_not_answer_is_told_before_it_is_needed)
     text_set(other->config.sites[A].switch_off_program, NAME_MAX_BYTES, "stale");
     text_set(other->config.sites[C].switch_off_program, NAME_MAX_BYTES, "down"); /* a standby's machine may be off */
     await_lack(m, "app: ");
-    assert_string_equal(
-        lacks, "app: a failover could not switch site-a off: tokn=*******: Connection timed out; mend /bin/sh: ask "
-               "it for the status here (docs/switch-off.md)\n");
+    assert_string_equal(lacks, "app: a failover could not switch site-a off: tokn=*******: Connection timed out; mend "
+                               "/bin/sh or its options: ask "
+                               "it for the status here (docs/switch-off.md)\n");
     svc->lease = (struct lease){ .site = C, .enforcement = { .instance = 1, .machine = 7 } };
     await_lack(m, "site-c off: its agent points at another machine");
+    assert_says(lacks, "compare its id with the file `machine_id` of the node at site-c");
     await_lack(m, "site-b off");
     assert_says(lacks, "site-a off: the agent says OFF while the primary runs");
     assert_null(strstr(lacks, "other: a failover could not switch site-c"));
-    machines_close(m, set_flag, &closed); /* while the next one is asked */
-    while (!closed)
-        (void)uv_run(&loop, UV_RUN_ONCE);
-    assert_int_equal(uv_loop_close(&loop), 0);
+    end(m); /* while the next one is asked */
 }
 
 TEST(a_second_level_is_wrong_only_if_all_of_it_is_off_under_a_primary)
 {
-    const struct machines_config config = { .loop = &loop,
-                                            .child = { .supervise_path = SUPERVISE_PATH },
-                                            .allowed = &allowed,
-                                            .own = own,
-                                            .state = state_now };
     struct service *svc = &applied->services[0];
     struct machines *m;
-    bool closed = false;
 
-    assert_int_equal(uv_loop_init(&loop), 0);
-    memset(applied, 0, sizeof *applied);
-    applied->service_end = 1;
-    svc->present = true;
+    begin();
     svc->lease = (struct lease){ .state = LEASE_LIVE, .site = A };
-    svc->config.site_count = 2;
     svc->config.sites[A] = (struct site_config){ .switch_off_else = { "down", "pdu" }, .switch_off_else_count = 2 };
-    svc->config.sites[B].site = B;
     m = machines_create(&config);
     lacks[0] = '\0';
     await_lack(m, "mend /bin/false");
@@ -129,10 +146,46 @@ TEST(a_second_level_is_wrong_only_if_all_of_it_is_off_under_a_primary)
     text_set(svc->config.sites[A].switch_off_else[1], NAME_MAX_BYTES, "stale");
     applied->config_version++;
     await_lack(m, "the agent says OFF while the primary runs");
-    machines_close(m, set_flag, &closed);
-    while (!closed)
-        (void)uv_run(&loop, UV_RUN_ONCE);
-    assert_int_equal(uv_loop_close(&loop), 0);
+    end(m);
+}
+
+/* The agent `down` gives this answer in a new round, at the log's time `now_ms`. */
+static void hear(const struct machines *m, const char *answer, int64_t now_ms, const char *lack)
+{
+    text_set(allowed.programs[3].run[2], ALLOWED_WORD_MAX_BYTES, "%s", answer);
+    applied->now_ms = now_ms;
+    applied->config_version++;
+    lacks[0] = '\0';
+    await_lack(m, lack);
+}
+
+TEST(an_off_is_disproved_by_a_later_renewal_until_the_agent_says_on)
+{
+    const char *const off = "echo Status: OFF; exit 2";
+    const struct allowed_program *down = &allowed.programs[3];
+    struct service *svc = &applied->services[0];
+    struct machines *m;
+
+    begin();
+    svc->lease = (struct lease){ .state = LEASE_LIVE, .site = A, .enforcement = { .instance = 1 } };
+    svc->config.sites[A] = (struct site_config){ .switch_off_program = "down" };
+    m = machines_create(&config);
+    behind = true;
+    hear(m, off, 100, "says OFF");
+    behind = false;
+    svc->renewed_ms = 200; /* it catches up */
+    assert_false(machines_disproved(m, 0, A, down));
+    hear(m, "exit 1", 200, "neither");
+    assert_false(machines_disproved(m, 0, A, down)); /* the machine may just have lost power */
+    svc->renewed_ms = 300;
+    assert_true(machines_disproved(m, 0, A, down));
+    hear(m, off, 400, "says OFF");
+    assert_true(machines_disproved(m, 0, A, down));
+    assert_false(machines_disproved(m, 0, C, down));
+    hear(m, "echo Status: ON Machine: i-0123456789abcdef0", 400, "names a machine");
+    assert_false(machines_disproved(m, 0, A, down));
+    text_set(allowed.programs[3].run[2], ALLOWED_WORD_MAX_BYTES, "%s", off);
+    end(m);
 }
 
 TEST(a_program_that_is_no_agent_is_not_quoted)
@@ -176,21 +229,10 @@ TEST(an_agent_that_prints_the_line_without_an_id_gets_no_order)
 /* Changes `number` in a rest, and expects a round. */
 static void expect_a_round_after_a_change_of(uint64_t *number)
 {
-    const struct machines_config config = { .loop = &loop,
-                                            .child = { .supervise_path = SUPERVISE_PATH },
-                                            .allowed = &allowed,
-                                            .own = own,
-                                            .state = state_now };
     struct service_config *service = &applied->services[0].config;
     struct machines *m;
-    bool closed = false;
 
-    assert_int_equal(uv_loop_init(&loop), 0);
-    memset(applied, 0, sizeof *applied);
-    applied->service_end = 1;
-    applied->services[0].present = true;
-    service->site_count = 2;
-    service->sites[B].site = B;
+    begin();
     m = machines_create(&config);
     (void)uv_run(&loop, UV_RUN_ONCE); /* a round without an agent */
     text_set(service->sites[A].switch_off_program, NAME_MAX_BYTES, "pdu");
@@ -202,10 +244,7 @@ static void expect_a_round_after_a_change_of(uint64_t *number)
         machines_lack(m, on_lack, NULL);
     }
     assert_says(lacks, "the agent says neither ON nor OFF");
-    machines_close(m, set_flag, &closed);
-    while (!closed)
-        (void)uv_run(&loop, UV_RUN_ONCE);
-    assert_int_equal(uv_loop_close(&loop), 0);
+    end(m);
 }
 
 TEST(an_agent_is_asked_soon_after_an_apply_has_named_it)
@@ -216,6 +255,11 @@ TEST(an_agent_is_asked_soon_after_an_apply_has_named_it)
 TEST(an_agent_is_asked_soon_after_a_primary_has_got_another_machine)
 {
     expect_a_round_after_a_change_of(&applied->services[0].lease.enforcement.machine);
+}
+
+TEST(an_agent_is_asked_soon_after_a_new_lease)
+{
+    expect_a_round_after_a_change_of(&applied->services[0].lease.epoch);
 }
 
 int main(void)
