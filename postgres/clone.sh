@@ -235,7 +235,8 @@ stringData: { PGHOST: "$host", PGPORT: "$port", PGUSER: "$role", PGPASSWORD: "$p
 END
 }
 
-kube() { "$kubectl" "--namespace=$space" --request-timeout=30s "$@"; }
+# kubectl ignores a missing file in KUBECONFIG, and asks another cluster.
+kube() { "$kubectl" ${KUBECONFIG:+"--kubeconfig=$KUBECONFIG"} "--namespace=$space" --request-timeout=30s "$@"; }
 
 # `leak` reads lines in the format $traits and prints the first object that reaches beyond the namespace. Policies add up, so any other rule for egress is a way out.
 # The kubelet mounts volumes outside the pod's network, so no policy keeps a pod from the files that its manifest has inherited from production's.

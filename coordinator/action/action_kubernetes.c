@@ -14,7 +14,7 @@
 #define WORKLOAD_MAX_BYTES 80
 #define APPLY_MAX_BYTES 90
 #define FOLDER_MAX_BYTES 150 /* with a path in it, it is one word of a command */
-#define WORDS_BEFORE 6       /* of a command, before its workloads */
+#define WORDS_BEFORE 7       /* of a command, before its workloads */
 #define COMMAND_TEXT_MAX 700
 #define LOOK_AGAIN_MS 2000
 #define COUNTS "replicas:"
@@ -376,7 +376,7 @@ static bool command_at(const struct kubernetes_keys *keys, const struct cluster 
         return !step_removes(a) || place == 0;
     }
     deploy_word(out, "%s", cluster->kubectl);
-    if (a != NULL && a->checks) /* kubectl ignores a missing file in KUBECONFIG, and asks localhost */
+    if (a != NULL) /* kubectl ignores a missing file in KUBECONFIG, and asks localhost or the cluster that it runs in */
         deploy_word(out, "--kubeconfig=%s", cluster->config);
     if (keys->name_space[0] != '\0')
         deploy_word(out, "--namespace=%s", keys->name_space);

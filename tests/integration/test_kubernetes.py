@@ -267,6 +267,8 @@ class Kubernetes(unittest.TestCase):
         done, said = self.do(apply="overlays/production")
         self.assertFalse(done)
         self.assertRegex(said, "(?i)unauthorized|logged in|credentials")
+        config.unlink()
+        self.assertIn("config: no such file", self.do(workloads=["deployment/api"], replicas=1)[1])
         self.assertIsNone(self.cluster.get(*API))
 
 
