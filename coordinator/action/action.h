@@ -21,6 +21,7 @@ struct action {
     bool needs_one_family;    /* the addresses must be all IPv4 or all IPv6: the action replaces one type of record */
     const char *default_step; /* a service without `takeover` gets a step of this name, without keys; NULL: none */
     bool needs_person;        /* the step must have `approve: true` */
+    bool may_deploy;          /* it can do anything, so what a later step needs may be missing until it has run */
     bool needs_primary; /* it works only at the primary's site, so the step cannot stand where it runs at another */
     const char *target; /* the key that says what the action acts on, which a drill must not share; NULL: none */
     /* With these keys, the step gives its `target` the role of the service's site, so no other service may move that target. NULL: it never does. */

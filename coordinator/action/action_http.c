@@ -218,6 +218,7 @@ const struct action action_http = {
     .default_step = "health",
     .reads_site = true,
     .sound_in_service = sound_in_service,
+    .may_deploy = true,
     .by_hand = by_hand,
     .begin = begin,
 };

@@ -125,7 +125,7 @@ static const struct field fields[] = {
                    "cannot wait for a StatefulSet whose updateStrategy is OnDelete: `wait` for its pod instead."),
     FIELD(kubernetes_keys, replicas, "replicas", INT, .min = 1, .max = 10000,
           .help = "How many replicas of each workload to run, for an application that stands by with none. Left out: "
-                  "as many as the cluster is already set to."),
+                  "as many as the cluster is already set to; the step fails while that is none."),
     FIELD(kubernetes_keys, stop, "stop", BOOL,
           .help = "true: the workloads are scaled to no replicas. The step waits until the pods of a StatefulSet are "
                   "gone. Those of a Deployment may still be in their grace period."),
@@ -142,7 +142,7 @@ static const struct field fields[] = {
           .help = "For `wait`: `Complete` for a job, `Ready` for a pod or a certificate."),
     FIELD(kubernetes_keys, unchecked, "unchecked", BOOL,
           .help = "true: the cluster accepts the manifests only during a move, for example because they create their "
-                  "own namespace. So no check tries them in a dry run (docs/steps.md)."),
+                  "own namespace. So no check tries them in a dry run, or counts the replicas (docs/steps.md)."),
 };
 
 /* What is applied or deleted; "": nothing. */
@@ -273,17 +273,19 @@ static void words_for_count(const struct attempt *a, struct allowed_program *out
 
 extern const struct action action_kubernetes;
 
-/* True if this step or one above it in the list may create the step's objects. Of the other actions, only those that point DNS surely do not. */
-static bool may_be_created(const struct attempt *a)
+/* True if this step, one above it in the list or an early one may create the step's objects, or with `or_scaled` may give them replicas. */
+static bool may_be_created(const struct attempt *a, bool or_scaled)
 {
     bool may = a->takeover >= a->config.takeover_count; /* a runbook may rely on what the takeover has created */
 
-    for (unsigned i = 0; !may && i <= a->takeover; i++) {
+    for (unsigned i = 0; !may && i < a->config.takeover_count; i++) {
         const struct takeover_step *step = &a->config.takeover[i];
         const struct action *action = action_named(step->action);
         struct kubernetes_keys *keys = action == &action_kubernetes ? action_keys(action, step, NULL) : NULL;
+        bool creates = keys != NULL ? keys->apply[0] != '\0' || (or_scaled && keys->replicas > 0)
+                                    : action == NULL || action->may_deploy;
 
-        may = keys != NULL ? keys->apply[0] != '\0' : action == NULL || !action->points_dns;
+        may = (i <= a->takeover || step->early) && (creates || (step->approve && i != a->takeover));
         free(keys);
     }
     return may;
@@ -296,7 +298,7 @@ static void words_for_read(const struct attempt *a, const struct cluster *cluste
 
     deploy_word(out, "get");
     deploy_word(out, "--output=name");
-    if (manifests_of(keys)[0] != '\0' || keys->workload_count == 0 || may_be_created(a))
+    if (manifests_of(keys)[0] != '\0' || keys->workload_count == 0 || may_be_created(a, false))
         deploy_word(out, "--ignore-not-found");
     if (manifests_of(keys)[0] != '\0')
         word_for_manifests(keys, cluster, out);
@@ -317,6 +319,13 @@ static bool words_for_right(const char *verb, bool scales, const char *workload,
     if (scales)
         deploy_word(out, "--subresource=scale");
     return true;
+}
+
+/* In a runbook, or at another site, the workloads may stand by with no replicas. */
+static bool restarts_what_runs(const struct kubernetes_keys *keys, const struct attempt *a)
+{
+    return keys->restart && keys->replicas == 0 &&
+           (a->takeover >= TAKEOVER_MAX || a->config.takeover[a->takeover].at != AT_TARGET);
 }
 
 /* Changes nothing. Rights are asked for, since a dry run needs a workload that exists. One workload stands for those of its kind that follow it: a kubectl
@@ -350,7 +359,12 @@ static bool words_for_check(const struct attempt *a, unsigned place, struct allo
         if (keys->restart && place-- == 0)
             return words_for_right("patch", false, keys->workloads[i], k, out);
     }
-    return false;
+    if (keys->workload_count == 0 || keys->stop || keys->unchecked || restarts_what_runs(keys, a) ||
+        may_be_created(a, true))
+        return false;
+    k->right[0] = '\0';
+    words_for_count(a, out);
+    return true;
 }
 
 /* coord-clone isolates the namespace of an isolated drill before anything is applied there, and clears it afterwards. */
@@ -400,7 +414,7 @@ static bool command_at(const struct kubernetes_keys *keys, const struct cluster 
         deploy_word(out, "--timeout=24h"); /* the step's deadline comes first */
         deploy_word(out, "--for=condition=%s", keys->condition);
         deploy_word(out, "%s", keys->wait);
-    } else if (a != NULL && (keys->replicas > 0 || keys->stop)) {
+    } else if (a != NULL && keys->workload_count > 0 && !restarts_what_runs(keys, a)) {
         words_for_count(a, out);
     } else {
         return false;
@@ -456,6 +470,10 @@ static void end_done(struct attempt *a, const char *remark)
     const struct kubernetes_keys *keys = a->with;
     char done[DETAIL_MAX_BYTES] = "";
 
+    if (a->checks) {
+        step_end_ok(a, "the cluster answers, and the check found nothing in the way");
+        return;
+    }
     if (manifests_of(keys)[0] != '\0')
         text_add(done, sizeof done, ", %s %s", manifests_of(keys), keys->apply[0] != '\0' ? "applied" : "deleted");
     if (keys->workload_count > 0)
@@ -478,6 +496,11 @@ static void end_counted(struct attempt *a)
 
         if (end == at) { /* a wrapper of kubectl may print the last line, and that must not hold a failover up */
             end_done(a, "; the number of replicas could not be read");
+            return;
+        }
+        if (count == 0 && !keys->stop && keys->replicas == 0) {
+            step_end_failed(a, "%s has no replicas, so nothing would run: give the step `replicas`",
+                            keys->workloads[i]);
             return;
         }
         if ((count == 0) != keys->stop) {
@@ -510,16 +533,9 @@ static void next(struct attempt *a)
         step_program(a, &program, NULL, on_ended);
     } else if (step_removes(a)) {
         step_end_ok(a, "its objects are deleted, and %s has no pods", keys->name_space);
-    } else if (a->checks) {
-        step_end_ok(a, "the cluster answers, and the check found nothing in the way");
     } else {
         end_done(a, "");
     }
-}
-
-static bool says(const struct error *err, const char *words)
-{
-    return err != NULL && strstr(err->text, words) != NULL;
 }
 
 /* kubectl does not wait for a Deployment that is overdue. But a release that reached the standby site long ago may only have lacked a database that takes writes. */
@@ -534,10 +550,12 @@ static void on_ended(struct attempt *a, const struct error *err)
 {
     const struct kubernetes_keys *keys = a->with;
     const struct kubernetes_step *k = a->self;
+    const char *said = err != NULL ? err->text : "";
 
-    if (says(err, "exceeded its progress deadline"))
+    if (strstr(said, "exceeded its progress deadline") != NULL)
         look_again(a, err);
-    else if (a->checks && keys->unchecked && (says(err, "no matches for kind") || says(err, "CRDs are installed")))
+    else if (a->checks && keys->unchecked &&
+             (strstr(said, "no matches for kind") != NULL || strstr(said, "CRDs are installed") != NULL))
         next(a); /* an earlier step of the move may define that kind */
     else if (err != NULL && k->right[0] != '\0' && strncmp(a->output, "no", 2) == 0)
         step_end_failed(a, "the kubeconfig's account may not %s: give it the rules in docs/configuration.md", k->right);

@@ -136,6 +136,7 @@ const struct action action_run = {
     .ready = ready,
     .check = check,
     .target = "program",
+    .may_deploy = true,
     .by_hand = by_hand,
     .begin = begin,
 };

@@ -58,8 +58,12 @@ static void start(struct exec *exec, struct runner *runner, char **argv, const s
     text(a->config.name, NAME_MAX_BYTES, "app");
     a->config.site_count = a->config.takeover_count = 1;
     text(a->config.sites[0].publish_address, ADDRESS_MAX_BYTES, argv[4]);
-    text(a->config.takeover[0].action, NAME_MAX_BYTES, argv[1]);
-    text(a->config.takeover[0].with, WITH_MAX_BYTES, with);
+    if (getenv("ACTION_BEFORE") != NULL) { /* of a step above it in the list */
+        text(a->config.takeover[0].action, NAME_MAX_BYTES, getenv("ACTION_BEFORE"));
+        a->takeover = a->config.takeover_count++;
+    }
+    text(a->config.takeover[a->takeover].action, NAME_MAX_BYTES, argv[1]);
+    text(a->config.takeover[a->takeover].with, WITH_MAX_BYTES, with);
     text(a->site_name, sizeof a->site_name, argv[3]);
     text(a->primary_name, sizeof a->primary_name, getenv("PRIMARY_SECRET") != NULL ? "site-a" : argv[3]);
     if (getenv("CHECK_WITH_PRIMARY") != NULL) { /* the step is only checked, while that site is the primary */

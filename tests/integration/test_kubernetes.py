@@ -170,6 +170,21 @@ class Kubernetes(unittest.TestCase):
         with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
             self.assertTrue(self.do(workloads=["deployment/worker"], replicas=3)[0])
             self.assertRegex(self.do(workloads=["deployment/worker", "deployment/api"], replicas=3)[1], 'deployments.apps "api" not found')
+            for before, may_deploy in (("wait", False), ("run", True)):
+                with mock.patch.dict(os.environ, ACTION_BEFORE=before):
+                    self.assertEqual(self.do(workloads=["deployment/api"])[0], may_deploy)
+
+    def test_a_workload_without_replicas_fails_the_step_and_its_check(self) -> None:
+        step = {"workloads": ["deployment/worker"]}
+        self.assertTrue(self.do(apply="worker.yaml")[0])
+        with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
+            self.assertEqual(self.do(**step), (True, "the cluster answers, and the check found nothing in the way"))
+        self.assertTrue(self.do(**step, stop=True)[0])
+        self.assertIn("deployment/worker has no replicas", self.do(**step)[1])
+        with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
+            self.assertIn("deployment/worker has no replicas", self.do(**step)[1])
+            self.assertTrue(self.do(**step, replicas=1)[0])
+            self.assertTrue(self.do(**step, unchecked=True)[0])
 
     @mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53")
     def test_a_check_finds_manifests_that_the_cluster_refuses(self) -> None:
