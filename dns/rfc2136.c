@@ -94,7 +94,8 @@ static void finish(struct rfc2136 *r)
 /* The name belongs to another writer, so no other server is tried. */
 static void refuse(struct rfc2136 *r, const char *why)
 {
-    error_set(&r->err, STATUS_REFUSED, "%s at %s: %s", r->sentinel_name, server_now(r)->text, why);
+    error_set(&r->err, STATUS_REFUSED, "%s at %s: %s", TEXT_SHORT(r->sentinel_name, 60),
+              TEXT_SHORT(server_now(r)->text, 40), why);
     finish(r);
 }
 

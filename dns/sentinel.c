@@ -83,13 +83,16 @@ enum status sentinel_judge(const char *seen, const struct sentinel *wanted, bool
                          TEXT_SHORT(seen, 80));
     if (strcmp(found.service, wanted->service) != 0)
         return error_set(why, STATUS_REFUSED,
+                         ERROR_LEFT_ALONE
                          "the name belongs to service %s; if that is gone or renamed, delete this TXT record",
                          found.service);
     if (found.epoch > wanted->epoch)
-        return error_set(why, STATUS_REFUSED, "epoch %" PRIu64 " of %s is published; epoch %" PRIu64 " is over",
+        return error_set(why, STATUS_REFUSED,
+                         ERROR_LEFT_ALONE "epoch %" PRIu64 " of %s is published; epoch %" PRIu64 " is over",
                          found.epoch, found.site, wanted->epoch);
     if (found.epoch == wanted->epoch && strcmp(found.site, wanted->site) != 0)
-        return error_set(why, STATUS_REFUSED, "epoch %" PRIu64 " is published for %s", found.epoch, found.site);
+        return error_set(why, STATUS_REFUSED, ERROR_LEFT_ALONE "epoch %" PRIu64 " is published for %s", found.epoch,
+                         found.site);
     *ours = found.epoch == wanted->epoch;
     return STATUS_OK;
 }

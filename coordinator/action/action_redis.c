@@ -231,8 +231,8 @@ static void on_emptiness(struct attempt *a, struct redis_keys *keys, const char 
         keys->command = REDIS_PROMOTE_UNCHECKED;
     } else if (strstr(error, EMPTY) != NULL) {
         step_end_failed(a,
-                        "Redis is empty, and has not reached its primary: mend that link; to go on without the data, "
-                        "first skip this step, then promote it");
+                        ERROR_LEFT_ALONE "Redis is empty, and has received nothing from its primary: mend that link; "
+                                         "or give the data up: skip this step, and only then REPLICAOF NO ONE");
         return;
     } else {
         step_end_failed(a, "%s", error);

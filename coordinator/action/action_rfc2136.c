@@ -130,11 +130,12 @@ static void by_hand(const void *with, const char *address, char *out, size_t cap
     uint16_t port = 53;
 
     (void)address_split(keys->servers[0], port, host, &port, NULL); /* its shape was checked */
-    text_set(out, capacity_bytes,
-             "(sed -n '/#/!s/\\(.*\\):/key \\1 /p' KEYFILE | grep .; printf '%%s\\n' 'server %s %u' 'update delete %s "
-             "%s' 'update add %s "
-             "%" PRIu32 " %s %s' send) | nsupdate",
-             host, (unsigned)port, keys->name, type, keys->name, keys->ttl_s, type, address);
+    text_set(
+        out, capacity_bytes,
+        "(sed -n '/#/!s/\\(.*\\):/key \\1 /p' KEYFILE | grep . && printf '%%s\\n' 'server %s %u' 'update delete %s "
+        "%s' 'update add %s "
+        "%" PRIu32 " %s %s' send) | nsupdate",
+        host, (unsigned)port, keys->name, type, keys->name, keys->ttl_s, type, address);
 }
 
 const struct action action_rfc2136 = {

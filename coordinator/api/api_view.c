@@ -81,7 +81,7 @@ static void say_by_hand(const struct state *s, const struct operation *op, const
 
     out[0] = '\0';
     if (run->step == STEP_TAKEOVER && !run_ended(run) && service_config_has_step(config, run->takeover) &&
-        (phrase_given(&run->detail) || (action != NULL && action->needs_person)))
+        !plan_run_refuses(run) && (phrase_given(&run->detail) || (action != NULL && action->needs_person)))
         api_step_by_hand(s, op, run, out, capacity_bytes);
 }
 

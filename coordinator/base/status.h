@@ -28,6 +28,8 @@ enum status { STATUS_LIST(ENUM_NAME) STATUS_COUNT };
 const char *status_word(enum status status);
 
 #define ERROR_TEXT_MAX 400
+/* Begins the reason of a step that refuses on purpose. Nobody is then told to do that step by hand. */
+#define ERROR_LEFT_ALONE "left alone: "
 
 /* Owned by the caller; no allocation. `text` is one line for a person, without a secret. */
 struct error {

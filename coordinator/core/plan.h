@@ -100,6 +100,8 @@ bool plan_failover_needs_holder(const struct state *s, const struct service *svc
 
 /* What an operator can do when a built-in step fails; "": nothing. `from` is the old primary's site. */
 void plan_by_hand(const struct service_config *config, site_id from, enum step step, char *out, size_t capacity_bytes);
+/* The last attempt refused on purpose (ERROR_LEFT_ALONE): by hand, the step would do the harm that it has avoided. */
+bool plan_run_refuses(const struct step_run *run);
 
 void plan_wait(const struct state *s, const struct operation *op, struct plan_wait *out);
 

@@ -2,6 +2,7 @@
 #include "core/plan.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/text.h"
 #include "core/gates.h"
@@ -27,6 +28,11 @@ void plan_by_hand(const struct service_config *config, site_id from, enum step s
     text_set(out, capacity_bytes, "%s", words != NULL ? words : "");
     if (old != NULL && old->switch_off[0] != '\0')
         text_add(out, capacity_bytes, " (%s)", old->switch_off);
+}
+
+bool plan_run_refuses(const struct step_run *run)
+{
+    return run->step == STEP_TAKEOVER && strstr(run->detail.facts, ERROR_LEFT_ALONE) != NULL;
 }
 
 /* By hand, a step of these runbooks may reach production. */
@@ -128,7 +134,13 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
     }
     out->what = phrase_of(PHRASE_WAIT_STEP, "%s\t%s\t%s\t%s\t%s", plan_step_what(run->step).facts, run->name,
                           state_site_name(s, run->site), hindrance.facts, last_try.facts);
-    way_out(s, op, run->step, run->name, out);
+    if (plan_run_refuses(run))
+        text_add(out->way_out, sizeof out->way_out,
+                 "mend the cause, which doing the step by hand does not; to go on without it: coordctl skip %" PRIu64
+                 " %s --reason \"WHY\"",
+                 op->id, run->name);
+    else
+        way_out(s, op, run->step, run->name, out);
 }
 
 /* While its node is silent, the person can begin to look for the machine before the lease has run out. */

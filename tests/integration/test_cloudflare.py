@@ -123,7 +123,7 @@ class Cloudflare(unittest.TestCase):
         self.assertEqual(self.point_at("site-b", 5), (True, "app.example.org is 192.0.2.2 at Cloudflare, epoch 5"))
         self.assert_published("site-b", 5)
         self.assertIn("(it was so already)", self.point_at("site-b", 5)[1])
-        self.assertEqual(self.point_at("site-a", 4), (False, "_coord.app.example.org: epoch 5 of site-b is published; epoch 4 is over"))
+        self.assertEqual(self.point_at("site-a", 4), (False, "_coord.app.example.org: left alone: epoch 5 of site-b is published; epoch 4 is over"))
         self.assertTrue(self.point_at("site-a", 6, name=NAME + ".")[0])
         self.assert_published("site-a", 6)
 

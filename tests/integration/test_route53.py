@@ -184,7 +184,7 @@ class Route53(Amazon):
         self.assertRegex(said, "^app.example.org is 192.0.2.2 at Route 53, epoch 5, change ")
         self.assertEqual(self.there(), (["192.0.2.2"], ['"epoch=5 service=app site=site-b"']))
         self.assertIn("it was so already", self.point_at("site-b", 5)[1])
-        self.assertEqual(self.point_at("site-a", 4), (False, "_coord.app.example.org: epoch 5 of site-b is published; epoch 4 is over"))
+        self.assertEqual(self.point_at("site-a", 4), (False, "_coord.app.example.org: left alone: epoch 5 of site-b is published; epoch 4 is over"))
         done, said = self.point_at("site-a", 6)
         self.assertTrue(done, said)
         self.assertEqual(self.there(), (["192.0.2.1"], ['"epoch=6 service=app site=site-a"']))
@@ -245,7 +245,7 @@ class Route53(Amazon):
 
         self.sdk.change_resource_record_sets(HostedZoneId=self.zone, ChangeBatch={"Changes": [{"Action": "UPSERT", "ResourceRecordSet": {
             "Name": "_coord.old.example.org", "Type": "TXT", "TTL": 60, "ResourceRecords": [{"Value": '"epoch=9 service=app site=site-b"'}]}}]})
-        self.assertEqual(self.point_at("site-a", 3, also=names), (False, "_coord.old.example.org: epoch 9 of site-b is published; epoch 3 is over"))
+        self.assertEqual(self.point_at("site-a", 3, also=names), (False, "_coord.old.example.org: left alone: epoch 9 of site-b is published; epoch 3 is over"))
         self.assertEqual(self.there(), (["192.0.2.2"], ['"epoch=2 service=app site=site-b"']))
 
     def check(self, server: str | None = None, **more: object) -> str:

@@ -2,6 +2,7 @@
 #include "core_fixture.h"
 
 #include "api/api_internal.h"
+#include "base/text.h"
 
 AROUND_EACH_TEST(core_setup, core_teardown);
 
@@ -168,6 +169,31 @@ TEST_ON(a_skipped_first_write_is_not_called_a_write, struct core *k)
     assert_accepted(core_renew(k, true), k);
     ((struct step_run *)operation_run(core_operation(k), STEP_CANARY, B))->state = RUN_SKIPPED;
     assert_says(judge(k)->summary, "site-b is not seen to write; failover");
+}
+
+static bool is_offered_by_hand(struct core *k, const char *error)
+{
+    struct json_t *view;
+    bool offered;
+
+    core_pass(k, 5000);
+    assert_accepted(core_renew(k, true) && core_assign(k, STEP_DNS, B) && core_failed_with(k, STEP_DNS, B, error), k);
+    view = api_view_operation(&k->state, core_operation(k), true, k->now_ms);
+    offered = json_look_text(json_item(json_look(view, "steps"), core_run(k, STEP_DNS, B)), "by_hand") != NULL;
+    json_free(view);
+    return offered;
+}
+
+TEST_ON(a_step_that_refuses_on_purpose_is_not_offered_to_a_person, struct core *k)
+{
+    text_set(core_app(k)->config.takeover[0].with, WITH_MAX_BYTES, "{\"program\": \"dns\"}");
+    core_ready_to_follow(k);
+    assert_accepted(core_step(k, STEP_CHECKPOINT, B), k);
+    assert_true(is_offered_by_hand(k, "no answer"));
+    assert_says(judge(k)->way_out, "do it by hand, then coordctl skip");
+    assert_false(is_offered_by_hand(k, "_coord.app: " ERROR_LEFT_ALONE "epoch 9 is published"));
+    assert_says(judge(k)->way_out,
+                "mend the cause, which doing the step by hand does not; to go on without it: coordctl skip");
 }
 
 TEST_ON(a_switchover_that_prepares_does_not_hide_that_the_primary_refuses_writes, struct core *k)
