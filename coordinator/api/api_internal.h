@@ -149,6 +149,8 @@ void api_judge_operation(const struct state *s, const struct operation *op, stru
 void api_judge_runbook(const struct state *s, const struct operation *op, struct api_judgement *out);
 /* Puts `waits_for` and `way_out` into the view of an operation. */
 void api_put_wait(struct json_t *o, const struct state *s, const struct operation *op);
+/* Adds to the summary what the last move has left undone. The health stays: a person, or `on_failure`, has chosen to go on without a step. */
+void api_recall_last_move(const struct state *s, service_id service, struct api_judgement *out);
 /* If the way out is a promotion by hand, appends what that needs first. */
 void api_qualify_promote(const struct state *s, const struct service *svc, struct api_judgement *out);
 

@@ -573,6 +573,7 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
         api_say(out, API_WARNING, "%s", promises->lost_writes);
     else if (promises->lost_writes[0] != '\0')
         text_add(out->summary, sizeof out->summary, "; and lost writes are saved at this node (docs/rejoin.md)");
+    api_recall_last_move(s, service, out);
 }
 
 void api_say_status(const struct api *api, service_id service, char *out, size_t capacity_bytes)

@@ -1,4 +1,4 @@
-/* What status says while an operation is open, and what it adds wherever it advises a promotion by hand. */
+/* What status says while an operation is open and after it, and what it adds wherever it advises a promotion by hand. */
 #include "api/api_internal.h"
 
 #include <inttypes.h>
@@ -37,6 +37,19 @@ static const char *writes_or_not(const struct state *s, const struct service *sv
     return written && lease_live(&svc->lease) && !partner_blocks(svc) ? "takes writes" : "is not seen to write";
 }
 
+/* A step that waits for a person is named first, though it may matter less. */
+static void add_failing_dns(const struct service *svc, const struct operation *op, struct api_judgement *out)
+{
+    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++) {
+        char named[NAME_MAX_BYTES + 16];
+
+        text_set(named, sizeof named, "(step %s at ", run->name);
+        if (run->step == STEP_TAKEOVER && !run_ended(run) && phrase_given(&run->detail) &&
+            service_config_step(&svc->config, run->takeover)->points_dns && strstr(out->summary, named) == NULL)
+            text_add(out->summary, sizeof out->summary, "; and DNS has not moved: step %s fails", run->name);
+    }
+}
+
 static void judge_wait(const struct state *s, const struct operation *op, struct api_judgement *out)
 {
     const struct service *svc = &s->services[op->service];
@@ -54,6 +67,8 @@ static void judge_wait(const struct state *s, const struct operation *op, struct
     text_add(out->summary, sizeof out->summary, "%s from %s to %s (operation %" PRIu64 ", %s) waits for %s",
              operation_kind_word(op->kind), state_site_name(s, op->from), state_site_name(s, op->to), op->id,
              operation_state_word(op->state), phrase_given(&wait.what) ? phrase_say(wait.what).text : "its next step");
+    if (operation_only_follows(op))
+        add_failing_dns(svc, op, out);
     if (wait.way_out[0] != '\0')
         api_way_out(out, "%s", wait.way_out);
     else
@@ -116,4 +131,47 @@ void api_judge_runbook(const struct state *s, const struct operation *op, struct
     api_say(out, API_WARNING, "runbook %s (operation %" PRIu64 ") waits for %s", op->runbook, op->id,
             phrase_given(&wait.what) ? phrase_say(wait.what).text : "its next step");
     api_way_out(out, "%s", wait.way_out);
+}
+
+/* Only while the site has stayed as that operation left it. */
+static void recall_switch_off(const struct state *s, const struct operation *op, struct api_judgement *out)
+{
+    const struct service *svc = &s->services[op->service];
+    const struct step_run *run = operation_run(op, STEP_SWITCH_OFF, SITE_NONE);
+
+    if (run != NULL && run->state == RUN_DONE && !service_site_heard(s, svc, run->site) &&
+        svc->views[run->site].verdict_ms <= op->ended_ms)
+        text_add(out->summary, sizeof out->summary,
+                 "; operation %" PRIu64 " switched the machine of %s off: see that it is on (docs/switch-off.md)",
+                 op->id, state_site_name(s, run->site));
+}
+
+static void recall_skip(const struct service *svc, const struct operation *op, struct api_judgement *out)
+{
+    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
+        if (run->step == STEP_TAKEOVER && run->state == RUN_SKIPPED && run->attempt > 0 && run->site == svc->primary) {
+            text_add(out->summary, sizeof out->summary,
+                     "; step %s did not succeed in operation %" PRIu64 " (coordctl takeover %s repeats all steps)",
+                     run->name, op->id, svc->config.name);
+            return;
+        }
+}
+
+void api_recall_last_move(const struct state *s, service_id service, struct api_judgement *out)
+{
+    const struct service *svc = &s->services[service];
+    const struct operation *op;
+
+    if (operation_active(&svc->operation) && svc->operation.kind != OPERATION_RUNBOOK)
+        return;
+    for (uint32_t back = 1; (op = state_ended(s, back)) != NULL; back++) {
+        if (op->service != service || op->kind == OPERATION_RUNBOOK)
+            continue;
+        recall_switch_off(s, op, out);
+        if (op->state != OPERATION_DONE) /* it has changed nothing of what the one before has left */
+            continue;
+        if (out->health != API_CRITICAL)
+            recall_skip(svc, op, out);
+        return;
+    }
 }

@@ -336,6 +336,8 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
             continue; /* all else that leads to the promotion is there */
         if (op->state == OPERATION_PROMOTED && run->step == STEP_TAKEOVER && !operation_only_follows(op))
             continue; /* an early step: the first write matters more */
+        if (run->step == STEP_CHECKPOINT && !phrase_given(&run->detail) && !operation_only_checkpoints(op))
+            continue; /* it may take minutes, and no client waits for it */
         if (!run_ended(run) &&
             (run->state == RUN_ASSIGNED || phrase_given(&run->detail) || plan_run_has_turn(svc, op, run))) {
             wait_for_run(s, op, run, out);

@@ -196,6 +196,41 @@ TEST_ON(a_step_that_refuses_on_purpose_is_not_offered_to_a_person, struct core *
                 "mend the cause, which doing the step by hand does not; to go on without it: coordctl skip");
 }
 
+TEST_ON(a_step_that_waits_for_a_person_does_not_hide_that_dns_fails, struct core *k)
+{
+    core_app(k)->config.takeover[0].points_dns = true;
+    core_ready_to_follow(k);
+    (void)is_offered_by_hand(k, "no answer");
+    assert_null(strstr(judge(k)->summary, "DNS has not moved"));
+    core_operation(k)->runs[core_run(k, STEP_APP, B)].retry_after_ms = RUN_HELD_MS;
+    assert_says(judge(k)->summary, "waits for a person (step app at site-b)");
+    assert_says(judge(k)->summary, "; and DNS has not moved: step dns fails");
+}
+
+TEST_ON(what_the_last_move_has_left_undone_is_recalled, struct core *k)
+{
+    struct operation *op = &k->state.incidents[0];
+
+    k->state.incidents[1] = (struct operation){ .id = 8, .kind = OPERATION_SWITCHOVER, .state = OPERATION_ABORTED };
+    k->state.incidents[2] = (struct operation){ .id = 9, .kind = OPERATION_RUNBOOK, .state = OPERATION_DONE };
+    k->state.incident_count = 3;
+    *op = (struct operation){ .id = 7, .kind = OPERATION_FAILOVER, .state = OPERATION_DONE, .run_count = 2 };
+    op->ended_ms = k->now_ms;
+    op->runs[0] = (struct step_run){ .step = STEP_SWITCH_OFF, .site = B, .state = RUN_DONE, .attempt = 1 };
+    op->runs[1] = (struct step_run){ .step = STEP_TAKEOVER, .name = "app", .site = A, .state = RUN_SKIPPED };
+    assert_null(strstr(judge(k)->summary, "operation 7"));
+    op->runs[1].attempt = 3;
+    assert_int_equal(judge(k)->health, API_OK);
+    assert_says(judge(k)->summary,
+                "; step app did not succeed in operation 7 (coordctl takeover app repeats all steps)");
+    k->state.members[state_member_slot(&k->state, NODE_B)].heard = false;
+    assert_says(judge(k)->summary, "; operation 7 switched the machine of site-b off: see that it is on");
+    core_app(k)->views[B].verdict_ms = k->now_ms + 1; /* it was back meanwhile */
+    assert_null(strstr(judge(k)->summary, "switched"));
+    k->state.incidents[2].kind = OPERATION_TAKEOVER;
+    assert_null(strstr(judge(k)->summary, "operation 7"));
+}
+
 TEST_ON(a_switchover_that_prepares_does_not_hide_that_the_primary_refuses_writes, struct core *k)
 {
     const struct api_promises refused = { .serving = SERVING_BY_LOG, .refused_ms = 60000 };
