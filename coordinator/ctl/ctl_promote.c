@@ -162,6 +162,13 @@ static bool skipped_at_target(const struct json_t *operation)
     return false;
 }
 
+/* A check that has findings is judged by its score. */
+static bool is_only_steps(const struct json_t *operation)
+{
+    return ctl_is(operation, "kind", "takeover") ||
+           (ctl_is(operation, "kind", "runbook") && !ctl_is(operation, "runbook", "drill-check"));
+}
+
 /* An operation also ends as `done` when its steps were skipped. Returns how the operation was given up; NULL: it reached its goal. */
 static const char *given_up_how(const struct json_t *operation)
 {
@@ -169,7 +176,7 @@ static const char *given_up_how(const struct json_t *operation)
 
     if (ctl_is(operation, "runbook", "drill-teardown") && ctl_find(steps, "state", "skipped") != NULL)
         return "over, with something left behind,";
-    if (ctl_is(operation, "kind", "takeover") && !json_look_bool(operation, "gave_way") && skipped_at_target(operation))
+    if (is_only_steps(operation) && !json_look_bool(operation, "gave_way") && skipped_at_target(operation))
         return "over, with a step that did not succeed,"; /* the steps are all that was asked for */
     if (canary != NULL && !ctl_is(canary, "state", "done"))
         return "given up before the first write";
@@ -181,6 +188,7 @@ static int look(struct following *f, const struct json_t *operation, int64_t id)
 {
     bool done = ctl_is(operation, "state", "done");
     const char *given_up = done ? given_up_how(operation) : NULL;
+    bool flawed = done && !ctl_is(operation, "kind", "runbook") && skipped_at_target(operation);
 
     if (ctl_is(operation, "kind", "switchover"))
         text_set(f->left, sizeof f->left, "%s", ctl_word(operation, "from"));
@@ -197,7 +205,9 @@ static int look(struct following *f, const struct json_t *operation, int64_t id)
         ctl_print_json(f->ctl, operation);
     else
         ctl_print(f->ctl, "operation %" PRId64 " is %s after %s; the report: coordctl report %" PRId64 "\n", id,
-                  given_up != NULL ? given_up : ctl_word(operation, "state"),
+                  given_up != NULL ? given_up
+                  : flawed         ? "done, with a step that did not succeed,"
+                                   : ctl_word(operation, "state"),
                   ctl_span(ctl_number(operation, "ended_ms", 0) - ctl_number(operation, "started_ms", 0)).text, id);
     return done && given_up == NULL ? CTL_OK + 1 : CTL_FAILED + 1;
 }

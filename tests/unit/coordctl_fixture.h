@@ -33,7 +33,8 @@ static inline const char *replaced(const char *text, const char *old, const char
 static inline void change_services(const char *old, const char *new)
 {
     assert_int_equal(run("config"), 0);
-    assert_int_equal(run_with(replaced(out, old, new), "apply", "-f", "-"), 0);
+    if (run_with(replaced(out, old, new), "apply", "-f", "-") != 0)
+        fail_msg("%s", err);
 }
 
 #endif

@@ -88,6 +88,12 @@ TEST(a_takeover_whose_step_was_given_up_does_not_succeed)
     change_services("on_failure: retry", "on_failure: continue");
     assert_int_equal(run("takeover"), 1);
     assert_says(out, "is over, with a step that did not succeed, after");
+    assert_int_equal(run("promote", "site-b"), 0); /* the database has moved, so a script must not repeat it */
+    assert_says(out, "is done, with a step that did not succeed, after");
+    change_services(
+        "    runbooks:\n",
+        "    runbooks:\n      - { runbook: again, steps: [ { step: dns, action: http, on_failure: continue } ] }\n");
+    assert_int_equal(run("run", "again"), 1);
 }
 
 TEST(a_node_that_is_behind_vouches_for_nothing)
