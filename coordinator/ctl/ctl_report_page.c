@@ -247,6 +247,7 @@ static void critical_path(const struct json_t *record, char *path, char *advice)
     path[0] = advice[0] = '\0';
     for (size_t i = 0; i < json_item_count(steps); i++)
         if (!ctl_is(json_item(steps, i), "step", "checkpoint") &&
+            ctl_number(json_item(steps, i), "started_ms", 0) != 0 &&
             ctl_number(json_item(steps, i), "ended_ms", 0) >= ctl_number(step, "ended_ms", 1))
             step = json_item(steps, i);
     for (; step != NULL && !ctl_is(step, "step", "canary"); step = ctl_step_before(steps, step)) {

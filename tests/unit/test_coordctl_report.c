@@ -301,7 +301,8 @@ TEST(the_critical_path_leads_through_the_site_at_which_a_step_ended_last)
     make_page("{\"operation\":{\"state\":\"done\",\"steps\":["
               "{\"step\":\"stop\",\"started_ms\":1000,\"ended_ms\":2000},"
               "{\"step\":\"stop\",\"started_ms\":1000,\"ended_ms\":8000},"
-              "{\"step\":\"app\",\"started_ms\":8000,\"ended_ms\":9000,\"waited_for\":\"stop\"}]}}");
+              "{\"step\":\"app\",\"started_ms\":8000,\"ended_ms\":9000,\"waited_for\":\"stop\"},"
+              "{\"step\":\"left-out\",\"ended_ms\":9000}]}}");
     assert_says(out, "stop (7.00 s), then app (1.00 s)");
 }
 
