@@ -15,6 +15,7 @@ look() {
     local seen
     seen=$(kube get "pod/$pod" -o 'jsonpath={.metadata.uid}|{.metadata.deletionTimestamp}|{.metadata.finalizers}|{.spec.nodeName}|{.status.phase}|{range .status.containerStatuses[*]}<{.state.terminated.reason}>{end}')
     IFS='|' read -r uid deleted finalizers node phase ends <<<"$seen"
+    [[ $node ]] || fail "pod $pod has no node yet: it has replaced the pod that ran, whose end can no longer be proven"
     ready=$(kube get "node/$node" -o 'jsonpath={.status.conditions[?(@.type=="Ready")].status}')
 }
 

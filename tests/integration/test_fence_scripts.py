@@ -147,6 +147,9 @@ class Pod(Agent):
         self.assertEqual(self.agent("on")[0], 0)
         code, said = self.agent("status")
         self.assertEqual((code, "not found" in said), (1, True))
+        cluster.ask("POST", PODS, {"metadata": {"name": "db-0"}, "spec": {"containers": [{"name": "a", "image": "db"}]}})
+        self.assertIn("pod db-0 has no node yet", self.agent("status")[1])
+        cluster.ask("DELETE", f"{PODS}/db-0", {"gracePeriodSeconds": 0})
         cluster.ask("POST", PODS, {"metadata": {"name": "db-0"}, "spec": {"nodeName": "db", "containers": [{"name": "a", "image": "db"}]}})
         cluster.ask("DELETE", f"{PODS}/db-0", {"gracePeriodSeconds": 600})  # as in an eviction
         code, said = self.agent("status")
