@@ -189,7 +189,7 @@ static void refuse_busy(const struct service *svc, struct outcome *o)
 
     fsm_refuse(o, "operation %" PRIu64 " is under way (%s)%s", op->id, operation_state_word(op->state),
                drill_part_of(op->runbook) == PART_ISOLATED ? ": an isolated drill, which coordctl drill stop ends"
-                                                           : "");
+                                                           : ": coordctl status says what it waits for");
 }
 
 /* Runs the `takeover` steps once more; for the leader only those that are owed, since a flush or a restore would hit a site that serves. Nothing moves, so no gate is asked. */

@@ -48,7 +48,7 @@ static const struct ctl_command commands[] = {
       "is ready" },
     { "takeover", NULL, ctl_takeover, 0, 1, ONE_SERVICE, AT_NODE "-s --reason --no-wait",
       "[SERVICE] [--reason TEXT] [--no-wait]",
-      "run the takeover steps (DNS, application) again at the primary's site; also tests them before a failover" },
+      "run the takeover steps (DNS, application) again at the primary's site, on production: see coordctl plan first" },
     { "run", NULL, ctl_run, 1, 2, ONE_SERVICE, AT_NODE "-s --site --reason --no-wait",
       "RUNBOOK [ARGUMENT] [-s SERVICE] [--site SITE] [--reason TEXT] [--no-wait]",
       "begin one of the service's runbooks, where its primary is; its programs are given the argument" },

@@ -183,7 +183,7 @@ static void miss_a_drill(struct survey *d)
     const char *service = d->ctl->service;
 
     add(d, false, NULL, ctl_format("no failover and no switchover of %s was seen to work within a year", service).text,
-        ctl_format("coordctl drill start %s --mode switchover; DNS and application alone, and nothing moves: coordctl "
+        ctl_format("coordctl drill start %s --mode switchover; or, to repeat the steps on the live site, coordctl "
                    "takeover %s",
                    service, service)
             .text);

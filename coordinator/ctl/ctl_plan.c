@@ -48,7 +48,8 @@ static void print_conditions(const struct ctl *ctl, const struct json_t *step)
     if (json_look_bool(step, "may_be_left_out"))
         ctl_print(ctl, "; is left out if that site is lost");
     if (ctl_is(step, "on_failure", "abort"))
-        ctl_print(ctl, "; aborts %s when it fails", json_look_bool(step, "early") ? "a switchover" : "the runbook");
+        ctl_print(ctl, "; when it fails, it aborts %s",
+                  json_look_bool(step, "early") ? "a switchover, and in a failover waits for a person" : "the runbook");
     if (ctl_is(step, "on_failure", "ask"))
         ctl_print(ctl, "; a person is asked when it fails");
     if (ctl_is(step, "on_failure", "continue"))

@@ -12,8 +12,8 @@ TEST(each_finding_costs_and_has_its_way_out)
     assert_int_equal(run("drill", "check"), 1);
     assert_string_equal(out, "app: 70 of 100 for a failover to site-b\n"
                              "  warning  no failover and no switchover of app was seen to work within a year\n"
-                             "           way out: coordctl drill start app --mode switchover; DNS and application "
-                             "alone, and nothing moves: coordctl takeover app\n"
+                             "           way out: coordctl drill start app --mode switchover; or, to repeat the steps "
+                             "on the live site, coordctl takeover app\n"
                              "  warning  c1: 200 MiB free on the disk of /var/lib/coord: a full disk ends this node\n"
                              "           way out: make room there: at least 256 MiB\n"
                              "  warning  a1, b1: not asked for certificates, disk, programs and secrets\n"
