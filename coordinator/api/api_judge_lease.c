@@ -171,6 +171,9 @@ void api_judge_ended_lease(const struct state *s, const struct service *svc, str
         api_say(out, API_CRITICAL, "%s: the lease of %s (epoch %" PRIu64 ") is %s, and no new one is granted yet",
                 writes_without_lease(svc), primary, svc->lease.epoch, lease_state_word(svc->lease.state));
         api_way_to_lease(s, svc->primary, out);
+        if (service_forgotten_lease_may_run(s, svc) && service_site_heard(s, svc, svc->primary))
+            api_way_out(out, "wait%s: any lease from before the recovery runs out first, within %" PRIu32 " s",
+                        svc->paused ? ", and do not resume yet" : "", (svc->lease.ttl_ms + 999) / 1000);
         if (service_server_unproven(s, svc))
             text_add(
                 out->way_out, sizeof out->way_out,

@@ -231,6 +231,15 @@ TEST_ON(what_the_last_move_has_left_undone_is_recalled, struct core *k)
     assert_null(strstr(judge(k)->summary, "operation 7"));
 }
 
+TEST_ON(after_a_recovery_the_wait_for_the_old_lease_is_named, struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    k->state.generation_index = k->state.applied_index;
+    lease_void(&core_app(k)->lease, k->state.applied_index, 40000);
+    assert_says(judge(k)->way_out,
+                "wait, and do not resume yet: any lease from before the recovery runs out first, within 40 s");
+}
+
 TEST_ON(a_switchover_that_prepares_does_not_hide_that_the_primary_refuses_writes, struct core *k)
 {
     const struct api_promises refused = { .serving = SERVING_BY_LOG, .refused_ms = 60000 };
