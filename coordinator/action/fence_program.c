@@ -154,6 +154,8 @@ bool fence_programs_listed(const struct site_config *site, const struct allowed 
     return site->switch_off_program[0] == '\0' || allowed_program(allowed, site->switch_off_program, lack) != NULL;
 }
 
+#define AGENTS_MAX (SITES_MAX * (1 + SWITCH_OFF_ELSE_MAX))
+
 /* An agent that this host runs for a service. */
 struct agent {
     site_id site; /* whose machine it ends */
@@ -196,21 +198,39 @@ static unsigned agents_of(const struct service_config *service, site_id own, con
     return count;
 }
 
-bool fence_programs_differ(const struct service_config *service, site_id own, const struct allowed *allowed,
-                           struct allowed_lack *lack)
+/* A site's first level may well be one of its outlets. */
+static bool are_twins(const struct agent *a, const struct agent *b)
 {
-    struct agent agents[sizeof service->sites / sizeof service->sites[0] * (1 + SWITCH_OFF_ELSE_MAX)];
+    return a != b && a->program != NULL && b->program != NULL && (a->site != b->site || (a->outlet && b->outlet)) &&
+           same_device(a->program, b->program);
+}
+
+const char *fence_program_twin(const struct service_config *service, site_id own, const struct allowed *allowed,
+                               const struct allowed_program *program)
+{
+    struct agent agents[AGENTS_MAX];
     const struct agent *end = agents + agents_of(service, own, allowed, agents);
 
     for (const struct agent *a = agents; a < end; a++)
-        for (const struct agent *b = a + 1; a->program != NULL && b < end; b++) {
-            if (b->program == NULL || (a->site == b->site && !(a->outlet && b->outlet)) ||
-                !same_device(a->program, b->program))
+        for (const struct agent *b = agents; a->program == program && b < end; b++)
+            if (are_twins(a, b))
+                return b->program->name;
+    return NULL;
+}
+
+bool fence_programs_differ(const struct service_config *service, site_id own, const struct allowed *allowed,
+                           struct allowed_lack *lack)
+{
+    struct agent agents[AGENTS_MAX];
+    const struct agent *end = agents + agents_of(service, own, allowed, agents);
+
+    for (const struct agent *a = agents; a < end; a++)
+        for (const struct agent *b = a + 1; b < end; b++) {
+            if (!are_twins(a, b))
                 continue;
-            text_set(lack->what, sizeof lack->what, "agents %s and %s are the same command, so a failover %s",
-                     a->program->name, b->program->name,
-                     a->site == b->site ? "would take a machine for off that runs on its other outlet"
-                                        : "could switch the wrong site's machine off");
+            text_set(lack->what, sizeof lack->what,
+                     "agents %s and %s are the same command for two %s, so a failover cannot rely on them",
+                     a->program->name, b->program->name, a->site == b->site ? "outlets" : "sites");
             text_set(lack->fix, sizeof lack->fix, "give each device its own agent in %s, and restart coordd",
                      allowed->file);
             return false;

@@ -37,5 +37,8 @@ bool fence_programs_listed(const struct site_config *site, const struct allowed 
 /* False if two agents that a node of site `own` runs for the service are one device, although they stand for two sites or two outlets; `lack` then says which. */
 bool fence_programs_differ(const struct service_config *service, site_id own, const struct allowed *allowed,
                            struct allowed_lack *lack);
+/* The name of the agent that makes fence_programs_differ() false together with `program`; NULL: there is none. */
+const char *fence_program_twin(const struct service_config *service, site_id own, const struct allowed *allowed,
+                               const struct allowed_program *program);
 
 #endif

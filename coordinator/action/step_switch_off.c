@@ -82,13 +82,23 @@ static const char *objection_to_order(const struct device *d)
     return a->env->switch_off_objection(a->env->ctx, a);
 }
 
+/* Of two agents that are one command, at most one is right. Only the id of the machine can tell which. */
+static const char *twin_of(const struct device *d, machine_id named)
+{
+    const struct attempt *a = d->level->a;
+
+    return a->step == STEP_SWITCH_OFF && d->phase == PHASE_CHECK && named == 0
+               ? fence_program_twin(&a->config, a->to, a->env->allowed, d->program)
+               : NULL;
+}
+
 static void on_ended(void *ctx, const struct child_result *result, const struct error *err)
 {
     struct device *d = ctx;
     struct switch_off *o = d->level;
     machine_id named = d->phase == PHASE_FENCE ? 0 : fence_program_machine(result);
     const char *astray = fence_program_astray(named, o->a->machine);
-    const char *objection = objection_to_order(d);
+    const char *twin = twin_of(d, named), *objection = objection_to_order(d);
     char said[SAID_MAX_BYTES];
 
     d->child = NULL;
@@ -99,6 +109,9 @@ static void on_ended(void *ctx, const struct child_result *result, const struct 
         step_failed(o->a, "%s %s ended with %d: %s", d->program->name, orders[d->phase], result->exit_code, said);
     } else if (astray != NULL) {
         step_failed(o->a, "%s %s", d->program->name, astray);
+    } else if (twin != NULL) {
+        step_failed(o->a, "%s is the same command as %s, so it may switch another device: it gets no order",
+                    d->program->name, twin);
     } else if (d->phase == (o->a->step == STEP_WATCHDOG ? PHASE_FENCE : PHASE_VERIFY)) {
         d->phase = PHASE_DONE;
         o->done_count++;

@@ -94,6 +94,9 @@ void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
         else
             assert_detail(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "is off, say good and dummy");
     }
+    text(site->switch_off_else[0], NAME_MAX_BYTES, "dummy");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "this host lists no program other");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "dummy is the same command as dummy, so it may switch another device");
 }
 
 void only_the_holders_own_machine_is_a_proof(void **state)

@@ -252,8 +252,8 @@ TEST(an_agent_that_was_copied_and_only_renamed_is_found_at_its_host)
                     "");
     assert_string_equal(twins("abcdef"), "");
     assert_string_equal(twins("aacdea"), ""); /* one machine on both levels; and site-a never runs its own agent */
-    assert_says(twins("abbdef"), "agents p2 and p3 are the same command, so a failover would take a machine for off");
-    assert_says(twins("abcaef"), "agents p1 and p4 are the same command, so a failover could switch the wrong site's");
+    assert_says(twins("abbdef"), "agents p2 and p3 are the same command for two outlets, so a failover cannot rely");
+    assert_says(twins("abcaef"), "agents p1 and p4 are the same command for two sites");
     assert_says(twins("abcddf"), "agents p5 and p4 ");
     assert_string_equal(twins("ab"), ""); /* those that are missing are told in other words */
 }
