@@ -317,6 +317,9 @@ void fsm_opinion(struct state *s, const struct command *c, struct outcome *o)
     }
     if (known->obstacle != in->opinion.obstacle)
         obstacle_changed(s, in, known->obstacle);
+    /* The holder's node may be lost, or may have been down while the glass was broken. */
+    if (in->opinion.glass_timeline != 0 && in->site == svc->lease.site && svc->lease.enforcement.enforcing)
+        fsm_glass_broken(s, svc);
     if (in->beside_server && in->node == svc->views[in->site].executor)
         svc->views[in->site].beside_server = in->node;
     if (in->follows_epoch == svc->lease.epoch && in->node == svc->views[in->site].executor)

@@ -49,17 +49,21 @@ static uint32_t own_glass_timeline(struct node *n, service_id service, site_id s
     return guard->obstacle == OBSTACLE_OPEN && guard->identity.system == svc->mark.system ? guard->timeline : 0;
 }
 
-/* A stand-in may stop before there is a leader to tell. What the probes have found of it is kept until the log has it. */
+/* A stand-in, or the primary under broken glass, may be lost before there is a leader to tell. What the probes have found of it is kept until the log has it. */
 void node_glass_note(struct node *n, service_id service, site_id site, struct opinion *now)
 {
     const struct service *svc = &n->state->services[service];
     struct opinion *found = &n->services[service].found[site];
     uint32_t timeline = site == node_site(n) ? own_glass_timeline(n, service, site) : 0;
+    bool is_news = site == svc->lease.site
+                       ? svc->lease.enforcement.enforcing
+                       : now->role == ROLE_PRIMARY && mark_branched(&svc->mark, found->glass_timeline) &&
+                             !svc->views[site].stands_in;
 
     if (mark_branched(&svc->mark, timeline))
         now->glass_timeline = timeline;
-    if (now->glass_timeline == 0 && now->role == ROLE_PRIMARY && mark_branched(&svc->mark, found->glass_timeline) &&
-        !svc->views[site].stands_in && service_opinion(n->state, svc, site, n->config.self)->glass_timeline == 0)
+    if (now->glass_timeline == 0 && is_news &&
+        service_opinion(n->state, svc, site, n->config.self)->glass_timeline == 0)
         now->glass_timeline = found->glass_timeline;
     *found = *now;
 }

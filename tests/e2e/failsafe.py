@@ -133,6 +133,20 @@ def a_primary_that_crashes_under_broken_glass_is_not_replaced_by_a_standby_that_
     stage.expect_writes(not stage.operations() and lab.server("site-b").execute("TABLE under_glass") == [], "site-a goes on, and site-b has its writes")
 
 
+@scenario()
+def broken_glass_that_only_the_standbys_node_has_seen_is_not_forgotten(stage: Stage) -> None:
+    lab, b1 = stage.lab, stage.lab.node("b1")
+    lab.c.kill()
+    lab.node("a1").kill()
+    break_glass(lab.server("site-a"))
+    time.sleep(4)  # for the probes of b1
+    lab.a.freeze()
+    time.sleep(4)  # and for those that fail
+    lab.node("c1").start()
+    lab.until(lambda: "glass" in b1.ctl_text("events"), 60, "the log learns of the glass")
+    stage.expect(b1.service()["lease"]["enforcement"] == "none", "the end of that lease proves nothing")
+
+
 @scenario(suite="on-call")
 def a_node_that_has_started_without_a_majority_remembers_broken_glass(stage: Stage) -> None:
     lab = stage.lab

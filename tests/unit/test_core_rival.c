@@ -118,6 +118,16 @@ static void glass_is_seen(struct core *k, uint32_t timeline)
     assert_accepted(core_apply(k), k);
 }
 
+TEST_ON(glass_that_a_witness_finds_at_the_primary_voids_the_expiry, struct core *k)
+{
+    assert_accepted(core_expire(k), k);
+    assert_true(core_proven(k));
+    core_command(k, COMMAND_OPINION)->opinion =
+        (struct command_opinion){ .node = NODE_C, .service = APP, .site = A, .opinion = { .glass_timeline = 1 } };
+    assert_accepted(core_apply(k), k);
+    assert_false(core_proven(k));
+}
+
 static void serve_for(struct core *k, int64_t span_ms)
 {
     for (int64_t ms = 0; ms <= span_ms; ms += 5000) {
