@@ -140,18 +140,36 @@ void node_saw_server(struct node *n, service_id service, site_id site, instance_
         holder_on_probe(&n->holder, service, instance);
 }
 
-static void on_sighted(void *ctx, enum status status, const struct outcome *outcome)
+static void submit_sighting(struct node *n, service_id service, bool *pending)
 {
-    (void)ctx;
-    if (status == STATUS_OK && outcome->status != STATUS_OK)
-        log_event(LOG_LEVEL_DEBUG, "sighting_refused", "reason=%s", outcome->reason);
+    const struct node_service *own = &n->services[service];
+    struct command c;
+
+    command_clear(&c, COMMAND_SIGHTING);
+    c.sighting = (struct command_sighting){ service, n->state->services[service].lease.site, own->sighted_epoch,
+                                            n->config.self, own->sighted_index };
+    node_submit_unheeded(n, &c, REPORT_DEADLINE_MS, pending);
+}
+
+/* The write may have been seen while there was no leader, at a site that is out of reach by now. */
+static void repeat_sightings(struct node *n)
+{
+    for (unsigned i = 0; i < n->state->service_end && node_acts(n); i++) {
+        const struct service *svc = &n->state->services[i];
+        struct node_service *own = &n->services[i];
+        /* An earlier veto does not void the certificates that came after it. */
+        bool is_told = service_vetoed(svc) && svc->proof.veto.index > own->sighted_index;
+
+        if (own->sighted_epoch != 0 && own->sighted_epoch == svc->lease.epoch && !own->sighting &&
+            service_enforced(svc) && lease_forbids_since(&svc->lease, own->sighted_index) && !is_told)
+            submit_sighting(n, (service_id)i, &own->sighting);
+    }
 }
 
 /* A write that began after this node had applied the expiry was acknowledged: enforcement is broken at that site. */
 void node_saw_write(struct node *n, service_id service, site_id site, epoch_t epoch, uint64_t looked_index)
 {
     const struct service *svc = &n->state->services[service];
-    struct command c;
 
     if (!node_acts(n) || n->closing || svc->lease.site != site || svc->lease.epoch != epoch ||
         !lease_forbids_since(&svc->lease, looked_index) || !service_enforced(svc))
@@ -163,9 +181,9 @@ void node_saw_write(struct node *n, service_id service, site_id site, epoch_t ep
                   "its lease_guard does not enforce, as under broken glass: see coordctl status");
         n->services[service].accused_epoch = epoch;
     }
-    command_clear(&c, COMMAND_SIGHTING);
-    c.sighting = (struct command_sighting){ service, site, epoch, n->config.self, looked_index };
-    node_submit(n, &c, REPORT_DEADLINE_MS, on_sighted, n);
+    n->services[service].sighted_epoch = epoch;
+    n->services[service].sighted_index = looked_index;
+    submit_sighting(n, service, NULL);
 }
 
 /* --- this life of the process --- */
@@ -305,5 +323,6 @@ void node_beat(struct node *n)
     send_beats(n);
     announce_start(n);
     report_opinions(n);
+    repeat_sightings(n);
     node_restart_beat(n);
 }

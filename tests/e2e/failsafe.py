@@ -133,18 +133,20 @@ def a_primary_that_crashes_under_broken_glass_is_not_replaced_by_a_standby_that_
     stage.expect_writes(not stage.operations() and lab.server("site-b").execute("TABLE under_glass") == [], "site-a goes on, and site-b has its writes")
 
 
-@scenario()
+@scenario(mode="propose")
 def broken_glass_that_only_the_standbys_node_has_seen_is_not_forgotten(stage: Stage) -> None:
     lab, b1 = stage.lab, stage.lab.node("b1")
-    lab.c.kill()
     lab.node("a1").kill()
+    lab.until(lambda: "certificate EXPIRED" in b1.ctl_text("events"), 60, "a proof by the end of the lease")
+    lab.c.kill()
     break_glass(lab.server("site-a"))
-    time.sleep(4)  # for the probes of b1
+    lab.until(lambda: "event=write_after_expiry" in b1.log.read_text(encoding="utf-8"), 60, "b1 has written there")
+    time.sleep(2)  # it also reads
     lab.a.freeze()
-    time.sleep(4)  # and for those that fail
+    time.sleep(6)  # its probes fail, and what it has submitted runs out
     lab.node("c1").start()
-    lab.until(lambda: "glass" in b1.ctl_text("events"), 60, "the log learns of the glass")
-    stage.expect(b1.service()["lease"]["enforcement"] == "none", "the end of that lease proves nothing")
+    lab.until(lambda: "lease_guard.break_glass?" in b1.ctl_text("events"), 60, "the log learns of the glass")
+    lab.until(lambda: "node b1 wrote at site-a after its lease had ended" in b1.ctl_text("events"), 60, "and of the write")
 
 
 @scenario(suite="on-call")
