@@ -10,6 +10,13 @@
 
 enum power { POWER_UNKNOWN, POWER_ON, POWER_OFF };
 
+/* What an agent's OFF is worth, by its earlier answers to this process. */
+enum credit {
+    CREDIT_NONE,    /* it has said OFF and not ON since, and the site has renewed its lease after that */
+    CREDIT_UNTRIED, /* it has never said ON, so it may say OFF whatever happens */
+    CREDIT_FULL
+};
+
 /* As child_begin. `order` is a constant. */
 struct child *fence_program_ask(uv_loop_t *loop, const struct child_config *config,
                                 const struct allowed_program *program, const char *order, uint32_t deadline_ms,

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "action/fence_program.h"
 #include "base/check.h"
 #include "base/memory.h"
 #include "base/text.h"
@@ -12,7 +11,7 @@
 
 #define ASK_MS 20000u  /* `off` may take three times as long */
 #define TURN_MS 2000   /* so soon after an apply, a new agent is asked */
-#define AGAIN_MS 30000 /* while an agent fails or none is configured, so that a repair shows soon */
+#define AGAIN_MS 30000 /* while an agent does not say ON or none is configured, so that a repair shows soon */
 #define REST_MS 600000
 #define WHY_MAX_BYTES 100
 #define UNDATED INT64_MAX /* an OFF that came while this node was behind */
@@ -27,7 +26,7 @@ struct machines {
     bool found, failing;                           /* in this round */
     char why[ALLOWED_PROGRAMS_MAX][WHY_MAX_BYTES]; /* the agent fails; "": it works, as far as is known */
     machine_id named[ALLOWED_PROGRAMS_MAX];        /* in the agent's last answer */
-    bool off[ALLOWED_PROGRAMS_MAX];                /* the agent has said so in this round */
+    bool was_on[ALLOWED_PROGRAMS_MAX];             /* the agent has said so, at any time */
     int64_t off_since_ms[ALLOWED_PROGRAMS_MAX];    /* the log's time at its first OFF after the last ON; 0: none */
     void (*closed)(void *ctx);                     /* NULL: not closing */
     void *closed_ctx;
@@ -52,36 +51,6 @@ static bool is_needed(const struct machines *m, const char *program)
     return false;
 }
 
-static bool second_level_is_off(const struct machines *m, const struct site_config *at)
-{
-    const struct allowed *allowed = m->config.allowed;
-    struct allowed_lack lack;
-
-    for (unsigned i = 0; i < at->switch_off_else_count; i++) {
-        const struct allowed_program *program = allowed_program(allowed, at->switch_off_else[i], &lack);
-
-        if (program == NULL || !m->off[program - allowed->programs])
-            return false;
-    }
-    return true;
-}
-
-/* With the "off" of `program`, would a whole level read as off at another site, whose primary holds a live lease? One outlet may be off while the machine runs. */
-static bool ends_a_live_primary(const struct machines *m, const char *program)
-{
-    const struct state *s = m->config.state(m->config.ctx);
-    site_id own = m->config.own(m->config.ctx);
-
-    for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++) {
-        const struct site_config *at = service_config_site(&svc->config, svc->lease.site);
-
-        if (at != NULL && at->site != own && lease_live(&svc->lease) && is_ours(svc, own, at, program) &&
-            (text_equal(at->switch_off_program, program) || second_level_is_off(m, at)))
-            return true;
-    }
-    return false;
-}
-
 /* A lease is still live when its machine has just lost power, so only a later renewal disproves an OFF. A node that is behind would take earlier renewals for later ones. */
 static void date_offs(struct machines *m)
 {
@@ -92,6 +61,7 @@ static void date_offs(struct machines *m)
 
 static void note_power(struct machines *m, unsigned place, enum power power)
 {
+    m->was_on[place] = m->was_on[place] || power == POWER_ON;
     if (power == POWER_ON)
         m->off_since_ms[place] = 0;
     else if (power == POWER_OFF && m->off_since_ms[place] == 0)
@@ -99,13 +69,36 @@ static void note_power(struct machines *m, unsigned place, enum power power)
     date_offs(m);
 }
 
-bool machines_disproved(const struct machines *m, service_id service, site_id site,
-                        const struct allowed_program *program)
+static bool is_disproved(const struct machines *m, const struct service *svc, site_id site, const char *name)
 {
-    const struct service *svc = &m->config.state(m->config.ctx)->services[service];
-    int64_t off_since_ms = m->off_since_ms[program - m->config.allowed->programs];
+    struct allowed_lack lack;
+    const struct allowed_program *program = allowed_program(m->config.allowed, name, &lack);
+    int64_t off_since_ms = program != NULL ? m->off_since_ms[program - m->config.allowed->programs] : 0;
 
     return off_since_ms != 0 && svc->lease.site == site && svc->renewed_ms > off_since_ms;
+}
+
+/* One outlet may be off while the machine runs, but not all. The first stands for them. */
+static bool level_is_disproved(const struct machines *m, const struct service *svc, const struct site_config *at,
+                               const char *name)
+{
+    bool all = at->switch_off_else_count > 0 && text_equal(at->switch_off_else[0], name);
+
+    for (unsigned i = 0; i < at->switch_off_else_count; i++)
+        all = all && is_disproved(m, svc, at->site, at->switch_off_else[i]);
+    return all || (text_equal(at->switch_off_program, name) && is_disproved(m, svc, at->site, name));
+}
+
+enum credit machines_credit(struct machines *m, service_id service, site_id site, const struct allowed_program *program,
+                            enum power said)
+{
+    unsigned place = (unsigned)(program - m->config.allowed->programs);
+
+    if (said == POWER_ON)
+        note_power(m, place, said);
+    if (is_disproved(m, &m->config.state(m->config.ctx)->services[service], site, program->name))
+        return CREDIT_NONE;
+    return m->was_on[place] ? CREDIT_FULL : CREDIT_UNTRIED;
 }
 
 static void go_on(struct machines *m);
@@ -119,7 +112,6 @@ static void on_status(void *ctx, const struct child_result *result, const struct
 
     m->child = NULL;
     m->named[m->place - 1] = fence_program_machine(result);
-    m->off[m->place - 1] = fence_program_reads(result) == POWER_OFF;
     note_power(m, m->place - 1, fence_program_reads(result));
     fence_program_said(program, result, said, sizeof said);
     text_set(why, WHY_MAX_BYTES, "%s",
@@ -127,9 +119,7 @@ static void on_status(void *ctx, const struct child_result *result, const struct
              : fence_program_reads(result) != POWER_UNKNOWN ? ""
              : said[0] != '\0'                              ? said
                                                             : "the agent says neither ON nor OFF");
-    if (m->off[m->place - 1] && ends_a_live_primary(m, program->name))
-        text_set(why, WHY_MAX_BYTES, "the agent says OFF while the primary runs: it points at another machine");
-    m->failing = m->failing || why[0] != '\0';
+    m->failing = m->failing || fence_program_reads(result) != POWER_ON; /* an OFF must not outlast the next boot */
     if (was_well && why[0] != '\0' && m->closed == NULL)
         log_event(LOG_LEVEL_WARNING, "fence_agent_fails", "program=%s reason=%s fix=%s", program->name, why,
                   "ask it for the status here, as coordd's account (docs/switch-off.md)");
@@ -160,7 +150,6 @@ static void on_timer(uv_timer_t *timer)
     m->subject = subject;
     m->place = 0;
     m->found = m->failing = false;
-    memset(m->off, 0, sizeof m->off);
     go_on(m);
 }
 
@@ -208,12 +197,15 @@ void machines_lack(const struct machines *m, action_lack emit, void *ctx)
                 const struct lease *lease = &s->services[i].lease;
                 bool reported = lease->site == at->site && lease->enforcement.instance != 0;
                 const char *astray = reported ? fence_program_astray(m->named[p], lease->enforcement.machine) : NULL;
+                const char *why = level_is_disproved(m, &s->services[i], at, program->name)
+                                      ? "the agent says OFF while the primary runs: it points at another machine"
+                                      : m->why[p];
 
-                if ((m->why[p][0] == '\0' && astray == NULL) || !is_ours(&s->services[i], own, at, program->name))
+                if ((why[0] == '\0' && astray == NULL) || !is_ours(&s->services[i], own, at, program->name))
                     continue;
                 text_set(lack.what, sizeof lack.what, "a failover could not switch %s off: %s%s",
                          state_site_name(s, at->site), astray != NULL ? "its agent " : "",
-                         astray != NULL ? astray : m->why[p]);
+                         astray != NULL ? astray : why);
                 if (astray != NULL) /* either of the two may be wrong */
                     text_set(lack.fix, sizeof lack.fix,
                              "ask program %s for the status here, and compare its id with the file `machine_id` of the "

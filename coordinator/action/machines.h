@@ -4,6 +4,7 @@
 #define COORD_ACTION_MACHINES_H
 
 #include "action/action.h"
+#include "action/fence_program.h"
 #include "core/state.h"
 
 #include <uv.h>
@@ -23,9 +24,9 @@ struct machines_config { /* all borrowed until closed */
 struct machines *machines_create(const struct machines_config *config);
 /* Calls `emit` for each site whose agent failed, named the wrong machine or called a running primary off, when it was last asked. */
 void machines_lack(const struct machines *m, action_lack emit, void *ctx);
-/* The agent `program`, one of config.allowed's, has said OFF and not ON since, and `site` has renewed this service's lease after that. */
-bool machines_disproved(const struct machines *m, service_id service, site_id site,
-                        const struct allowed_program *program);
+/* Takes note if the agent `program`, one of config.allowed's, has just said ON to a step. Returns its credit for the site of that service. */
+enum credit machines_credit(struct machines *m, service_id service, site_id site, const struct allowed_program *program,
+                            enum power said);
 /* `closed` fires once, later; `m` is gone then. */
 void machines_close(struct machines *m, void (*closed)(void *ctx), void *ctx);
 

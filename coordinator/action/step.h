@@ -3,6 +3,7 @@
 #ifndef COORD_ACTION_STEP_H
 #define COORD_ACTION_STEP_H
 
+#include "action/fence_program.h"
 #include "action/local_server.h"
 #include "io/allowed.h"
 #include "io/child.h"
@@ -46,8 +47,9 @@ struct step_env {
     bool (*checks_repeat)(void *ctx, service_id service, int64_t since_us); /* as checks_repeat() */
     /* plan_switch_off_objection() or plan_watchdog_objection() as of now. */
     const char *(*switch_off_objection)(void *ctx, const struct attempt *a);
-    /* machines_disproved() for the attempt's service and site. */
-    bool (*agent_is_disproved)(void *ctx, const struct attempt *a, const struct allowed_program *program);
+    /* machines_credit() for the attempt's service and site. */
+    enum credit (*agent_credit)(void *ctx, const struct attempt *a, const struct allowed_program *program,
+                                enum power said);
     bool (*has_just_woken)(void *ctx); /* node_has_just_woken() */
     /* switchover_target_ready() as of now. */
     bool (*target_is_ready)(void *ctx, const struct attempt *a);

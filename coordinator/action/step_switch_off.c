@@ -2,7 +2,8 @@
  * has reported. Fence: `off`. Verify: `status` must read off, since an accepted order proves nothing.
  * Attempts take the site's two levels in turn. The agents of one level run at the same time. The level ends as soon as one agent reads the holder's
  * machine as off. Otherwise every agent must read off, since a machine runs on any one of its power supplies.
- * An agent that said OFF while the primary ran may stand for one such supply, and proves nothing by itself.
+ * An agent that said OFF while the primary ran may stand for one such supply, and proves nothing by itself. One that has never said ON does not spare the
+ * wait for the lease.
  * The step `watchdog` only gives the order, at the machine itself, where nothing can read the reset back. */
 #include <inttypes.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "io/clock.h"
 
 #define SAID_MAX_BYTES 100
+#define DISPROVED "%s said OFF while the primary ran, so it proves nothing until it says ON"
 
 enum phase { PHASE_CHECK, PHASE_FENCE, PHASE_VERIFY, PHASE_DONE };
 static const char *const orders[PHASE_DONE] = { "status", "off", "status" };
@@ -21,7 +23,6 @@ static const char *const orders[PHASE_DONE] = { "status", "off", "status" };
 struct device {
     struct switch_off *level;
     const struct allowed_program *program;
-    bool disproved; /* it said OFF while the primary ran */
     enum phase phase;
     struct child *child; /* NULL: it has ended */
 };
@@ -30,7 +31,10 @@ struct switch_off {
     struct attempt *a;
     struct device devices[SWITCH_OFF_ELSE_MAX];
     unsigned count, ended_count, done_count;
-    bool proven, cancelled;
+    unsigned disproved_count; /* of those done */
+    bool identified;          /* one agent has read the holder's own machine as off */
+    bool proven;              /* and that agent has full credit */
+    bool cancelled;
 };
 
 static void ask(struct device *d, enum phase phase);
@@ -55,7 +59,9 @@ static void end(struct switch_off *o)
             text_add(names, sizeof names, "%s%s", names[0] != '\0' ? " and " : "", o->devices[i].program->name);
     if (a->step == STEP_WATCHDOG && o->done_count > 0)
         step_ok(a, "%s will reset the machine of %s; its node fences the server when it is back", names, a->site_name);
-    else if (o->proven || o->done_count == o->count)
+    else if (o->disproved_count == o->count)
+        step_failed(a, DISPROVED, names);
+    else if (o->identified || o->done_count == o->count)
         step_ok(a, "the machine of %s is off, %s %s, after %" PRId64 " ms", a->site_name,
                 o->done_count > 1 ? "say" : "says", names, (clock_now_us() - a->t0_us) / 1000);
     a->result.machine = o->proven ? a->machine : 0;
@@ -92,6 +98,15 @@ static const char *twin_of(const struct device *d, machine_id named)
                : NULL;
 }
 
+static enum credit credit_of(const struct device *d, const struct child_result *result)
+{
+    const struct attempt *a = d->level->a;
+
+    return a->step == STEP_SWITCH_OFF && d->phase != PHASE_FENCE
+               ? a->env->agent_credit(a->env->ctx, a, d->program, fence_program_reads(result))
+               : CREDIT_UNTRIED;
+}
+
 static void on_ended(void *ctx, const struct child_result *result, const struct error *err)
 {
     struct device *d = ctx;
@@ -99,6 +114,7 @@ static void on_ended(void *ctx, const struct child_result *result, const struct 
     machine_id named = d->phase == PHASE_FENCE ? 0 : fence_program_machine(result);
     const char *astray = fence_program_astray(named, o->a->machine);
     const char *twin = twin_of(d, named), *objection = objection_to_order(d);
+    enum credit credit = astray == NULL ? credit_of(d, result) : CREDIT_UNTRIED;
     char said[SAID_MAX_BYTES];
 
     d->child = NULL;
@@ -112,11 +128,15 @@ static void on_ended(void *ctx, const struct child_result *result, const struct 
     } else if (twin != NULL) {
         step_failed(o->a, "%s is the same command as %s, so it may switch another device: it gets no order",
                     d->program->name, twin);
-    } else if (d->phase == (o->a->step == STEP_WATCHDOG ? PHASE_FENCE : PHASE_VERIFY)) {
+    } else if (credit == CREDIT_NONE && named != 0) { /* it stands for the machine, and not for one supply */
+        step_failed(o->a, DISPROVED, d->program->name);
+    } else if (credit == CREDIT_NONE || d->phase == (o->a->step == STEP_WATCHDOG ? PHASE_FENCE : PHASE_VERIFY)) {
         d->phase = PHASE_DONE;
         o->done_count++;
-        if (named != 0 && named == o->a->machine && !d->disproved) {
-            o->proven = true;
+        o->disproved_count += credit == CREDIT_NONE;
+        if (named != 0 && credit != CREDIT_NONE) { /* it is not astray */
+            o->identified = true;
+            o->proven = o->proven || credit == CREDIT_FULL;
             cancel(o->a);
         }
     } else if (objection != NULL && o->a->step == STEP_WATCHDOG && step_left_ms(o->a) > o->a->deadline_ms / 2) {
@@ -148,7 +168,6 @@ void step_switch_off(struct attempt *a)
     const struct site_config *old = step_site(a);
     struct allowed_lack lack;
     struct switch_off *o;
-    unsigned disproved_count = 0;
     bool second;
 
     if (old == NULL)
@@ -166,14 +185,6 @@ void step_switch_off(struct attempt *a)
             step_end_failed(a, "%s: %s", lack.what, lack.fix);
             return;
         }
-        o->devices[i].disproved =
-            a->step == STEP_SWITCH_OFF && a->env->agent_is_disproved(a->env->ctx, a, o->devices[i].program);
-        disproved_count += o->devices[i].disproved;
-    }
-    if (disproved_count == o->count) {
-        step_end_failed(a, "%s said OFF while the primary ran, so it proves nothing: it may point at another machine",
-                        o->devices[0].program->name);
-        return;
     }
     for (unsigned i = 0; i < o->count; i++)
         ask(&o->devices[i], PHASE_CHECK);

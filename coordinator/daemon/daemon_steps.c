@@ -24,11 +24,13 @@ static const char *objects_to_switch_off(void *ctx, const struct attempt *a)
     return runner_switch_off_objection(n->state, a, node_knows_leader(n));
 }
 
-static bool agent_is_disproved(void *ctx, const struct attempt *a, const struct allowed_program *program)
+static enum credit agent_credit(void *ctx, const struct attempt *a, const struct allowed_program *program,
+                                enum power said)
 {
-    const struct daemon *d = ctx;
+    struct daemon *d = ctx;
 
-    return d->closing /* they may be freed */ || machines_disproved(d->machines, a->service, a->site, program);
+    return d->closing /* they may be freed */ ? CREDIT_UNTRIED
+                                              : machines_credit(d->machines, a->service, a->site, program, said);
 }
 
 static bool has_just_woken(void *ctx)
@@ -106,7 +108,7 @@ struct step_env daemon_step_env(struct daemon *d, const char *supervise_path)
         .local_count = d->config->local_count,
         .ctx = d,
         .switch_off_objection = objects_to_switch_off,
-        .agent_is_disproved = agent_is_disproved,
+        .agent_credit = agent_credit,
         .promotion_objection = objects_to_promotion,
         .has_just_woken = has_just_woken,
         .target_is_ready = target_is_ready,

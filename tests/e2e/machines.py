@@ -66,11 +66,12 @@ def an_agent_that_said_off_while_the_primary_ran_is_not_believed(stage: Stage) -
     edit(lab.services_file, "120s", "121s")  # the agents are asked after each change
     b1.ctl_text("apply", "-f", str(lab.services_file))
     lab.until(lambda: "says OFF while the primary runs" in b1.ctl_text("status"), 60, "a warning about the agent")
-    before = b1.service()["lease"]["renewed_index"]
-    lab.until(lambda: b1.service()["lease"]["renewed_index"] > before, 60, "a renewal")
     lab.with_nothing_under_way(lab.a.freeze)
     lab.until(lambda: "so it proves nothing" in b1.ctl_text("status"), 60, "a failover that waits")
-    stage.expect(b1.service()["primary"] == "site-a", "site-b is not promoted")
+    b1.kill()
+    b1.start()
+    lab.until(lambda: "the machine of site-a is off, says" in b1.ctl_text("events"), 60, "a node that has forgotten the agent's lie")
+    stage.expect("certificate DEVICE" not in b1.ctl_text("events") and b1.service()["primary"] == "site-a", "the failover waits for the lease")
 
 
 @scenario(suite="on-call", timing={"ttl": "120s"})

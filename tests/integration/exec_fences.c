@@ -113,14 +113,24 @@ void only_the_holders_own_machine_is_a_proof(void **state)
     switches_off("dummy");
     assert_int_equal(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A)->machine, 0); /* it ignores its plug */
     assert_int_equal(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A)->machine, lease->enforcement.machine);
-    disproved_agents = "dummy naming"; /* `naming` no longer ends its level alone */
+    disproved_agents = "dummy naming";
     text(site->switch_off_else[0], NAME_MAX_BYTES, "good");
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "dummy said OFF while the primary ran");
-    assert_int_equal(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A)->machine, 0);
-    disproved_agents = "dummy good naming";
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "naming said OFF while the primary ran");
+    text(site->switch_off_else[1], NAME_MAX_BYTES, "dummy"); /* an outlet may be off while the machine runs */
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "dummy said OFF while the primary ran");
-    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "good said OFF while the primary ran");
+    assert_int_equal(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A)->machine, 0);
+    disproved_agents = "dummy good";
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "dummy said OFF while the primary ran");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "good and dummy said OFF while the primary ran");
     disproved_agents = "";
+    untried_agents = "naming";
+    text(site->switch_off_else[0], NAME_MAX_BYTES, "mute");
+    text(site->switch_off_else[1], NAME_MAX_BYTES, "naming");
+    switches_off("naming");
+    for (int level = 0; level < 2; level++)
+        assert_int_equal(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A)->machine, 0);
+    untried_agents = "";
     lease->enforcement.machine++;
     switches_off("naming");
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "naming points at another machine");

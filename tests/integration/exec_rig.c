@@ -329,13 +329,15 @@ static void wake(void *ctx)
 
 unsigned leaderless_asks;
 
-const char *disproved_agents = "";
+const char *disproved_agents = "", *untried_agents = "";
 
-static bool agent_is_disproved(void *ctx, const struct attempt *a, const struct allowed_program *program)
+static enum credit agent_credit(void *ctx, const struct attempt *a, const struct allowed_program *program,
+                                enum power said)
 {
-    (void)ctx;
-    (void)a;
-    return strstr(disproved_agents, program->name) != NULL;
+    (void)ctx, (void)a, (void)said;
+    if (strstr(disproved_agents, program->name) != NULL)
+        return CREDIT_NONE;
+    return strstr(untried_agents, program->name) != NULL ? CREDIT_UNTRIED : CREDIT_FULL;
 }
 
 static const char *objects_to_switch_off(void *ctx, const struct attempt *a)
@@ -368,7 +370,7 @@ struct rig_node *make_node(node_id self, const struct local_server *local, uint3
                                      .locals = local,
                                      .local_count = 1,
                                      .switch_off_objection = objects_to_switch_off,
-                                     .agent_is_disproved = agent_is_disproved,
+                                     .agent_credit = agent_credit,
                                      .has_just_woken = has_just_woken,
                                      .target_is_ready = target_is_ready,
                                      .promotion_objection = objects_to_promotion,

@@ -31,8 +31,8 @@ extern bool submitted;
 extern const char *const *trial_argv; /* stands in for the trial of a rejoin; NULL: none is made */
 extern unsigned stale_asks;           /* so many times the checks of the node have not been repeated yet */
 extern int64_t stalled_us;            /* each attempt seems to have begun so long ago */
-extern const char *disproved_agents;  /* the names of those that said OFF while the primary ran */
-extern unsigned leaderless_asks;      /* so many times a node that asks knows no leader */
+extern const char *disproved_agents, *untried_agents; /* the names of those without full credit */
+extern unsigned leaderless_asks;                      /* so many times a node that asks knows no leader */
 
 /* For cmocka_run_group_tests. */
 int exec_rig_open(void **state);

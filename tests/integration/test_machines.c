@@ -115,6 +115,8 @@ TEST(one_that_does_not_answer_is_told_before_it_is_needed)
     svc->config.sites[A].switch_off_else_count = 1;
     *other = *svc;
     other->lease = (struct lease){ .state = LEASE_LIVE, .site = A };
+    applied->now_ms = 1;
+    other->renewed_ms = 2; /* after any answer */
     text_set(other->config.name, NAME_MAX_BYTES, "other");
     text_set(other->config.sites[A].switch_off_program, NAME_MAX_BYTES, "stale");
     text_set(other->config.sites[C].switch_off_program, NAME_MAX_BYTES, "down"); /* a standby's machine may be off */
@@ -138,6 +140,8 @@ TEST(a_second_level_is_wrong_only_if_all_of_it_is_off_under_a_primary)
 
     begin();
     svc->lease = (struct lease){ .state = LEASE_LIVE, .site = A };
+    applied->now_ms = 1;
+    svc->renewed_ms = 2;
     svc->config.sites[A] = (struct site_config){ .switch_off_else = { "down", "pdu" }, .switch_off_else_count = 2 };
     m = machines_create(&config);
     lacks[0] = '\0';
@@ -149,43 +153,56 @@ TEST(a_second_level_is_wrong_only_if_all_of_it_is_off_under_a_primary)
     end(m);
 }
 
-/* The agent `down` gives this answer in a new round, at the log's time `now_ms`. */
-static void hear(const struct machines *m, const char *answer, int64_t now_ms, const char *lack)
+/* Runs until the agent `down` has given this answer in a new round. The agent `pdu`, which is asked after it, shows that. */
+static void hear(const struct machines *m, const char *answer)
 {
+    static unsigned round;
+    char mark[20];
+
+    text_set(mark, sizeof mark, "round %u", ++round);
+    allowed.programs[6] =
+        (struct allowed_program){ .name = "pdu", .show_output = true, .word_count = 3, .run = { "/bin/sh", "-c" } };
+    text_set(allowed.programs[6].run[2], ALLOWED_WORD_MAX_BYTES, "echo %s; exit 1", mark);
     text_set(allowed.programs[3].run[2], ALLOWED_WORD_MAX_BYTES, "%s", answer);
-    applied->now_ms = now_ms;
     applied->config_version++;
-    lacks[0] = '\0';
-    await_lack(m, lack);
+    await_lack(m, mark);
 }
 
 TEST(an_off_is_disproved_by_a_later_renewal_until_the_agent_says_on)
 {
-    const char *const off = "echo Status: OFF; exit 2";
+    const struct allowed_program down_before = allowed.programs[3], pdu_before = allowed.programs[6];
     const struct allowed_program *down = &allowed.programs[3];
     struct service *svc = &applied->services[0];
     struct machines *m;
 
     begin();
-    svc->lease = (struct lease){ .state = LEASE_LIVE, .site = A, .enforcement = { .instance = 1 } };
-    svc->config.sites[A] = (struct site_config){ .switch_off_program = "down" };
+    svc->lease = (struct lease){ .state = LEASE_LIVE, .site = A };
+    svc->config.sites[A] =
+        (struct site_config){ .switch_off_program = "down", .switch_off_else = { "pdu" }, .switch_off_else_count = 1 };
     m = machines_create(&config);
     behind = true;
-    hear(m, off, 100, "says OFF");
+    applied->now_ms = 100;
+    hear(m, down_before.run[2]);
     behind = false;
-    svc->renewed_ms = 200; /* it catches up */
-    assert_false(machines_disproved(m, 0, A, down));
-    hear(m, "exit 1", 200, "neither");
-    assert_false(machines_disproved(m, 0, A, down)); /* the machine may just have lost power */
-    svc->renewed_ms = 300;
-    assert_true(machines_disproved(m, 0, A, down));
-    hear(m, off, 400, "says OFF");
-    assert_true(machines_disproved(m, 0, A, down));
-    assert_false(machines_disproved(m, 0, C, down));
-    hear(m, "echo Status: ON Machine: i-0123456789abcdef0", 400, "names a machine");
-    assert_false(machines_disproved(m, 0, A, down));
-    text_set(allowed.programs[3].run[2], ALLOWED_WORD_MAX_BYTES, "%s", off);
+    applied->now_ms = svc->renewed_ms = 200; /* it catches up; the machine may just have lost power */
+    hear(m, "exit 1");
+    assert_int_equal(machines_credit(m, 0, A, down, POWER_OFF), CREDIT_UNTRIED);
+    applied->now_ms = svc->renewed_ms = 300;
+    hear(m, down_before.run[2]);
+    assert_says(lacks, "says OFF while the primary runs");
+    assert_int_equal(machines_credit(m, 0, A, down, POWER_OFF), CREDIT_NONE);
+    assert_int_equal(machines_credit(m, 0, C, down, POWER_OFF), CREDIT_UNTRIED);
+    assert_int_equal(machines_credit(m, 0, A, down, POWER_ON), CREDIT_FULL); /* to a step */
+    hear(m, down_before.run[2]);
+    assert_null(strstr(lacks, "says OFF"));
+    assert_int_equal(machines_credit(m, 0, A, down, POWER_OFF), CREDIT_FULL);
+    svc->renewed_ms = 400;
+    assert_int_equal(machines_credit(m, 0, A, down, POWER_OFF), CREDIT_NONE);
+    hear(m, "echo Status: ON");
+    assert_int_equal(machines_credit(m, 0, A, down, POWER_OFF), CREDIT_FULL);
     end(m);
+    allowed.programs[3] = down_before;
+    allowed.programs[6] = pdu_before;
 }
 
 TEST(a_program_that_is_no_agent_is_not_quoted)
