@@ -349,6 +349,15 @@ BY_STAND_IN = {
     'veto_ignored': Mutant(
         'a write that was seen after the expiry does not speak against the expiry',
         ('coordinator/core/certificate.c', 'if (proof->veto.epoch == lease->epoch) {', 'if (0) {')),
+    'veto_sent_once': Mutant(
+        'a write that was seen while there was no leader is forgotten',
+        ('coordinator/node/node_watch.c', 'own->sighted_epoch != 0 &&', 'false &&')),
+    'glass_told_by_the_holder_alone': Mutant(
+        'the log ignores broken glass that another node finds at the primary',
+        ('coordinator/core/fsm_cluster.c', 'in->opinion.glass_timeline != 0 &&', 'false &&')),
+    'glass_of_a_lost_primary_forgotten': Mutant(
+        'a node forgets the broken glass of the primary when its probes fail',
+        ('coordinator/node/node_glass.c', '? svc->lease.enforcement.enforcing', '? false')),
     'lease_beside_a_stand_in': Mutant(
         'the log extends the lease although it knows a stand-in',
         ('coordinator/core/fsm_lease.c', 'if (rival_stand_in(svc) != SITE_NONE)', 'if (0)')),

@@ -74,6 +74,7 @@ struct server {
     bool read_only;         /* default_transaction_read_only */
     bool starting;          /* it refuses every login, as until its WAL is consistent */
     bool is_led_by_hand;    /* since the last move, people have chained it, or left it out of the services file */
+    bool hides_glass;       /* from the probes: it stands for a guard with a defect */
     bool glass_file;        /* left in the directory of a stopped one */
     bool severed;           /* by level: survives a restart */
     site_id upstream;       /* whom its primary_conninfo names, which may be a standby; SITE_NONE: nobody */

@@ -193,23 +193,24 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
     ASSERT(size_bytes == sizeof(struct look_request));
     reply.application = s->application;
     reply.put_off = s->logins_wait;
-    reply.view =
-        (struct postgres_view){ .in_recovery = s->in_recovery,
-                                .received_lsn = s->in_recovery ? s->wal.lsn : 0,
-                                .replayed_lsn = s->in_recovery ? server_replayed(s)->lsn : 0,
-                                .streamed_lsn = s->in_recovery ? s->streamed_lsn : 0,
-                                .current_lsn = !s->in_recovery && s->world->options.tells_position ? s->wal.lsn : 0,
-                                .received_timeline = server_streams(s) ? s->wal.timeline : 0,
-                                .receiver_streaming = server_streams(s),
-                                .misses_standby = misses_standby(s),
-                                .canary_own_written_ms = server_replayed(s)->canary_ms[reply.request.node],
-                                .canary_epoch = s->in_recovery || reply.request.canary ? 0 : s->wal.canary_epoch,
-                                .timeline = s->in_recovery ? 0 : s->wal.timeline,
-                                .system_identifier = s->system,
-                                .instance = s->unguarded ? 0 : s->guard.instance,
-                                .glass_timeline =
-                                    s->guard.break_glass && !s->unguarded && !s->in_recovery ? s->wal.timeline : 0,
-                                .reached = true };
+    reply.view = (struct postgres_view){
+        .in_recovery = s->in_recovery,
+        .received_lsn = s->in_recovery ? s->wal.lsn : 0,
+        .replayed_lsn = s->in_recovery ? server_replayed(s)->lsn : 0,
+        .streamed_lsn = s->in_recovery ? s->streamed_lsn : 0,
+        .current_lsn = !s->in_recovery && s->world->options.tells_position ? s->wal.lsn : 0,
+        .received_timeline = server_streams(s) ? s->wal.timeline : 0,
+        .receiver_streaming = server_streams(s),
+        .misses_standby = misses_standby(s),
+        .canary_own_written_ms = server_replayed(s)->canary_ms[reply.request.node],
+        .canary_epoch = s->in_recovery || reply.request.canary ? 0 : s->wal.canary_epoch,
+        .timeline = s->in_recovery ? 0 : s->wal.timeline,
+        .system_identifier = s->system,
+        .instance = s->unguarded ? 0 : s->guard.instance,
+        .glass_timeline =
+            s->guard.break_glass && !s->hides_glass && !s->unguarded && !s->in_recovery ? s->wal.timeline : 0,
+        .reached = true
+    };
     reply.fresh = log_in(s, &reply.view);
     reply.canary = reply.read = has_session ? PROBE_OK : reply.fresh;
     reply.session = reply.read == PROBE_OK ? s->process.life + 1 : 0;

@@ -192,6 +192,7 @@ TEST(an_expiry_proves_nothing_once_a_write_was_seen_after_it)
         struct world_options options = world_options_default();
         struct world *w = boot(create_with(seed, &options));
 
+        service(w)->servers[0].hides_glass = true;
         simnode_crash(w->nodes[0]);
         server_kill(&service(w)->servers[0]);
         server_start_with_broken_glass(&service(w)->servers[0]);
@@ -200,6 +201,36 @@ TEST(an_expiry_proves_nothing_once_a_write_was_seen_after_it)
         site_kill(w, 0);
         world_run(w, 5 * TTL_US);
         EXPECT(w, service(w)->primary == 0 && service(w)->operation_state == OPERATION_RUNNING);
+        end(w);
+    }
+}
+
+static bool standby_knows_the_expiry(struct world *w)
+{
+    return certificate_expiry_is_proof(&w->nodes[1]->node.state->services[0].lease);
+}
+
+/* Either the glass shows and the lease has not expired yet, or only the writes after the expiry show. */
+TEST(what_the_standbys_node_has_seen_without_a_leader_is_told_later)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world_options options = world_options_default();
+        struct world *w = boot(create_with(seed, &options));
+        struct server *primary = &service(w)->servers[0];
+
+        primary->hides_glass = seed % 2 == 0;
+        simnode_crash(w->nodes[0]);
+        EXPECT(w, !primary->hides_glass || world_run_until(w, standby_knows_the_expiry, 5 * TTL_US));
+        site_kill(w, 2);
+        server_kill(primary);
+        server_start_with_broken_glass(primary);
+        world_run(w, 2 * TTL_US);
+        site_kill(w, 0);
+        world_run(w, AWAY_US);
+        site_start(w, 2);
+        world_run(w, 5 * TTL_US);
+        EXPECT(w, service(w)->primary == 0 && lease_ended(&world_service(service(w))->lease));
+        EXPECT(w, !certificate_any(&world_service(service(w))->proof, &world_service(service(w))->lease, NULL));
         end(w);
     }
 }
