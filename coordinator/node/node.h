@@ -117,6 +117,8 @@ struct node_service {                /* of one service, in this life of the proc
     bool reporting[SITES_MAX];       /* an OPINION is on its way */
     struct opinion found[SITES_MAX]; /* by this node's probes; the log may not have it yet */
     bool ending_promises;            /* a PROMISES_ENDED is on its way */
+    uint32_t untold_timeline;        /* of broken glass at the primary that the log lacks; 0: none */
+    uint64_t untold_era;             /* when it was found (node_glass.c) */
     epoch_t sighted_epoch;           /* of the last write after an expiry; the log may not have it yet. 0: none */
     uint64_t sighted_index;          /* applied here when that write began */
     bool sighting;                   /* it is on its way once more */

@@ -49,22 +49,45 @@ static uint32_t own_glass_timeline(struct node *n, service_id service, site_id s
     return guard->obstacle == OBSTACLE_OPEN && guard->identity.system == svc->mark.system ? guard->timeline : 0;
 }
 
-/* A stand-in, or the primary under broken glass, may be lost before there is a leader to tell. What the probes have found of it is kept until the log has it. */
+/* Rises when the log learns of broken glass at the primary, and with each new lease, pause and resume: an earlier finding then says nothing of the present. */
+static uint64_t era_of(const struct service *svc)
+{
+    return svc->lease.epoch + svc->glass_index + svc->enforced_index;
+}
+
+/* The primary may be lost before there is a leader to tell, so what the probes have found is kept. A node that was away first learns what has happened since.
+ * `before` and `now` are of two looks in a row. Returns what to report. */
+static uint32_t primarys_glass_timeline(struct node *n, service_id service, uint32_t before, uint32_t now)
+{
+    const struct service *svc = &n->state->services[service];
+    struct node_service *own = &n->services[service];
+
+    if (before == 0 && now != 0) {
+        own->untold_timeline = now;
+        own->untold_era = era_of(svc);
+    }
+    if (own->untold_era != era_of(svc) || !svc->lease.enforcement.enforcing)
+        own->untold_timeline = 0;
+    return own->untold_timeline != 0 && !node_was_away(n) && node_behind_ms(n) == 0 ? own->untold_timeline : 0;
+}
+
+/* A stand-in may stop before there is a leader to tell. What the probes have found of it is kept until the log has it. */
 void node_glass_note(struct node *n, service_id service, site_id site, struct opinion *now)
 {
     const struct service *svc = &n->state->services[service];
     struct opinion *found = &n->services[service].found[site];
-    uint32_t timeline = site == node_site(n) ? own_glass_timeline(n, service, site) : 0;
-    bool is_news = site == svc->lease.site
-                       ? svc->lease.enforcement.enforcing
-                       : now->role == ROLE_PRIMARY && mark_branched(&svc->mark, found->glass_timeline) &&
-                             !svc->views[site].stands_in;
+    uint32_t timeline = site == node_site(n) ? own_glass_timeline(n, service, site) : 0, before = found->glass_timeline;
 
+    if (site == svc->primary) {
+        *found = *now;
+        now->glass_timeline = primarys_glass_timeline(n, service, before, now->glass_timeline);
+        return;
+    }
     if (mark_branched(&svc->mark, timeline))
         now->glass_timeline = timeline;
-    if (now->glass_timeline == 0 && is_news &&
-        service_opinion(n->state, svc, site, n->config.self)->glass_timeline == 0)
-        now->glass_timeline = found->glass_timeline;
+    if (now->glass_timeline == 0 && now->role == ROLE_PRIMARY && mark_branched(&svc->mark, before) &&
+        !svc->views[site].stands_in && service_opinion(n->state, svc, site, n->config.self)->glass_timeline == 0)
+        now->glass_timeline = before;
     *found = *now;
 }
 

@@ -284,7 +284,7 @@ def a_person_may_choose_the_primary_over_its_stand_in(stage: Stage) -> None:
 
 @scenario(mode="propose")
 def a_write_that_is_seen_after_the_lease_voids_the_proof_and_the_promise_of_no_loss(stage: Stage) -> None:
-    """The primary's node is dead, so no renewal tells of the broken glass. Only the others' canaries do."""
+    """The primary's node is dead, so no renewal tells of the broken glass. Only the others' probes do."""
     lab, node = stage.lab, stage.lab.node("site-c")
     lab.replicate("sync_degradable")
     stage.follow("site-c")

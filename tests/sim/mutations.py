@@ -357,7 +357,10 @@ BY_STAND_IN = {
         ('coordinator/core/fsm_cluster.c', 'in->opinion.glass_timeline != 0 &&', 'false &&')),
     'glass_of_a_lost_primary_forgotten': Mutant(
         'a node forgets the broken glass of the primary when its probes fail',
-        ('coordinator/node/node_glass.c', '? svc->lease.enforcement.enforcing', '? false')),
+        ('coordinator/node/node_glass.c', 'if (own->untold_era != era_of(svc) ||', 'if (now == 0 || own->untold_era != era_of(svc) ||')),
+    'old_glass_charged_to_a_mended_primary': Mutant(
+        'a node that was away tells of broken glass that has been mended since',
+        ('coordinator/node/node_glass.c', 'own->untold_era != era_of(svc) || !svc->lease.enforcement.enforcing', 'false')),
     'lease_beside_a_stand_in': Mutant(
         'the log extends the lease although it knows a stand-in',
         ('coordinator/core/fsm_lease.c', 'if (rival_stand_in(svc) != SITE_NONE)', 'if (0)')),

@@ -235,6 +235,39 @@ TEST(what_the_standbys_node_has_seen_without_a_leader_is_told_later)
     }
 }
 
+TEST(a_node_that_was_away_does_not_tell_of_glass_that_was_mended)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world_options options = world_options_default();
+        struct world *w = boot(create_with(seed, &options));
+        struct server *primary = &service(w)->servers[0];
+        uint64_t told_index;
+
+        site_kill(w, 1);
+        simnode_crash(w->nodes[0]);
+        server_kill(primary);
+        server_start_with_broken_glass(primary);
+        world_run(w, 2 * TTL_US);
+        site_pause(w, 2, true);
+        simnode_start(w->nodes[0]);
+        site_start(w, 1);
+        world_run(w, AWAY_US);
+        people_set(service(w), SERVICE_PAUSE);
+        world_run(w, TTL_US);
+        server_kill(primary);
+        server_start(primary);
+        world_run(w, 2 * TTL_US);
+        people_set(service(w), SERVICE_RESUME);
+        world_run(w, 2 * TTL_US);
+        told_index = world_service(service(w))->glass_index;
+        EXPECT(w, told_index != 0 && world_service(service(w))->lease.enforcement.enforcing);
+        site_pause(w, 2, false);
+        world_run(w, 4 * TTL_US);
+        EXPECT(w, world_service(service(w))->glass_index == told_index);
+        end(w);
+    }
+}
+
 TEST(a_primary_that_renews_first_is_closed_within_a_ttl_of_the_report)
 {
     for (uint64_t seed = 1; seed <= CASES; seed++) {
