@@ -294,6 +294,8 @@ def a_write_that_is_seen_after_the_lease_voids_the_proof_and_the_promise_of_no_l
     stage.await_event("alarm", 0, containing="after its lease had ended")
     stage.expect(not node.service()["replication"]["in_sync"], "site-b no longer counts as in sync")
     lab.until(lambda: all(one["state"] == "aborted" for one in stage.operations()), 20, "the proposal withdrawn")
+    lab.until(lambda: "break_glass?" in node.ctl_text("events"), 20, "the glass told")
+    lab.until(lambda: any(one["site"] == "site-b" and one["ready"] for one in node.service()["sites"]), 20, "the lag of site-b measured anew")
     move = str(node.ctl("promote", "site-b", "--no-wait")["operation"])
     time.sleep(2 * TTL_US / 1e6)
     stage.expect_writes(lab.server("site-b").in_recovery(), "the end of the lease promotes nobody")
