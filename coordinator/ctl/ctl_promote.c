@@ -150,15 +150,19 @@ static void say_aborted(struct following *f, const struct json_t *operation)
                   ctl_word(operation, "from"), ctl_word(operation, "service"));
 }
 
-/* A step that was never tried has not failed: a person may decline one with `once` or `approve`. */
+/* A step that was never tried has not failed: a person may decline one with `once` or `approve`. In a runbook, a person may also cut a wait short. */
 static bool skipped_at_target(const struct json_t *operation)
 {
     const struct json_t *steps = json_look(operation, "steps");
 
-    for (size_t i = 0; i < json_item_count(steps); i++)
-        if (ctl_is(json_item(steps, i), "state", "skipped") && json_look_int(json_item(steps, i), "attempt", 0) > 0 &&
-            ctl_is(json_item(steps, i), "site", ctl_word(operation, "to")))
+    for (size_t i = 0; i < json_item_count(steps); i++) {
+        const struct json_t *step = json_item(steps, i);
+        bool chosen = ctl_is(operation, "kind", "runbook") && strncmp(ctl_word(step, "detail"), "skipped by ", 11) == 0;
+
+        if (ctl_is(step, "state", "skipped") && json_look_int(step, "attempt", 0) > 0 && !chosen &&
+            ctl_is(step, "site", ctl_word(operation, "to")))
             return true;
+    }
     return false;
 }
 
