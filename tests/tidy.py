@@ -52,7 +52,7 @@ LIBRARIES: dict[str, set[str]] = {
 }
 IMPURE = re.compile(r"^(uv|time|stdio|unistd|sys/.*|pthread|locale|math|fcntl|poll|signal|netdb|arpa/.*|netinet/.*|stdlib|errno)(\.h|$)")
 # The outside symbols that the release objects of core/ may use, besides those of coord_base.
-CORE_MAY_CALL = {"memcpy", "memset", "memcmp", "memmove", "memchr", "strlen", "strnlen", "strcmp", "strncmp", "strchr", "strstr", "memrchr",
+CORE_MAY_CALL = {"memcpy", "memset", "memcmp", "memmove", "memchr", "strlen", "strnlen", "strcmp", "strncmp", "strchr", "memrchr",
                  "__memcpy_chk", "__memset_chk", "__memmove_chk", "__stack_chk_fail", "_GLOBAL_OFFSET_TABLE_"}
 # Strings that are spelled like an action's name and decide nothing about an action, by the file that has them.
 NO_ACTION = {

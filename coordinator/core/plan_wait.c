@@ -32,7 +32,10 @@ void plan_by_hand(const struct service_config *config, site_id from, enum step s
 
 bool plan_run_refuses(const struct step_run *run)
 {
-    return run->step == STEP_TAKEOVER && strstr(run->detail.facts, ERROR_LEFT_ALONE) != NULL;
+    for (const char *at = run->detail.facts; run->step == STEP_TAKEOVER && *at != '\0'; at++)
+        if (strncmp(at, ERROR_LEFT_ALONE, sizeof ERROR_LEFT_ALONE - 1) == 0)
+            return true;
+    return false;
 }
 
 /* By hand, a step of these runbooks may reach production. */
